@@ -6,7 +6,7 @@ import struct
 import threading
 
 from support.cluster import own_address
-from support.schemas import api_keys
+from support.schemas import Codec, api_keys
 
 
 def read_frame(stream):
@@ -23,6 +23,7 @@ class Handler(socketserver.StreamRequestHandler):
         with (contextlib.suppress(OSError), socket.create_connection((node.host, node.port)) as broker,
               broker.makefile("rb") as responses):
             while request := read_frame(self.rfile):
+                self.server.frames.append(request)
                 action = self.server.actions.pop(struct.unpack_from(">h", request, 4)[0], None)
                 if action:
                     action()
@@ -40,12 +41,22 @@ class Relay(socketserver.ThreadingTCPServer):
         super().__init__((own_address(), 0), Handler)
         self.node = node
         self.actions = {}
+        self.frames = []
         self.listener = "PLAINTEXT://{}:{}".format(*self.server_address)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def before(self, api, action):
         """Calls `action` once, before the broker gets the next request of `api`."""
         self.actions[api_keys()[api]] = action
+
+    def requests(self, api):
+        """Those of `api` among the frames that have come so far, decoded."""
+        found = []
+        for frame in list(self.frames):
+            key, version, _, client_id_size = struct.unpack_from(">hhih", frame, 4)
+            if key == api_keys()[api]:
+                found.append(Codec(api, "request", version).decode(frame[14 + max(client_id_size, 0):]))
+        return found
 
     def __exit__(self, *exception):
         self.shutdown()

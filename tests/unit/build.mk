@@ -6,7 +6,7 @@ UNIT_C := $(or $(filter %_test.c,$(FILES)),$(wildcard tests/unit/*/*_test.c)) \
 # Of the commands, this one can be tested alone.
 UNIT_O := $(patsubst %.c,$(B)/%.o,$(filter-out $(STATIC_ONLY),$(UNIT_C) $(wildcard broker/shell/*.c broker/shell/store/*.c broker/node/server/*.c)) \
 	tests/sim/disk.c tests/sim/disk_cache.c tests/bench/lab.c tests/bench/lab_loops.c tests/bench/lab_http.c broker/tools/cli/kafka/json.c broker/tools/cli/text_file.c \
-	broker/tools/cli/lines.c tests/sim/input.c tests/sim/features.c)
+	broker/tools/cli/lines.c broker/tools/client/reader_session.c tests/sim/input.c tests/sim/features.c)
 
 # The code of a test runs once, so optimising it takes longer than it saves.
 build/release/tests/unit/%_test.o: CFLAGS += -Og

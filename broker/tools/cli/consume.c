@@ -22,6 +22,26 @@ struct output {
     struct decoder *decoder;  /* NULL without --decode. */
 };
 
+/* Options that are needed for each topic. To look one up takes as long as the list of topics is. */
+struct scope {
+    const struct args *args;
+    bool until_end, has_count, has_partitions, decodes;
+};
+
+static struct scope scope_of(const struct args *args)
+{
+    return (struct scope){.args = args,
+                          .until_end = arg_flag(args, "--until-end"),
+                          .has_count = arg_text(args, "--count", NULL) != NULL,
+                          .has_partitions = arg_text(args, "--partition", NULL) != NULL,
+                          .decodes = arg_flag(args, "--decode")};
+}
+
+static bool wants_partition(const struct scope *scope, int32_t partition)
+{
+    return !scope->has_partitions || arg_wants_partition(scope->args, partition);
+}
+
 /* Whether the output has one of these fields of a record. The format must be valid. */
 static bool shows_any(const struct output *output, const char *letters)
 {
@@ -70,10 +90,10 @@ static void on_record(void *context, const struct reading *from, struct record *
 }
 
 /* With read_committed, the output stops before an open transaction, and would seem to have everything. */
-static void warn_of_open_transactions(const struct args *args, struct routes *routes,
+static void warn_of_open_transactions(const struct scope *scope, struct routes *routes,
                                       struct routed_topic *topic)
 {
-    bool has_end = arg_flag(args, "--until-end") || arg_text(args, "--count", NULL);
+    bool has_end = scope->until_end || scope->has_count;
     if (!routes->committed || !has_end)
         return;
 
@@ -86,7 +106,7 @@ static void warn_of_open_transactions(const struct args *args, struct routes *ro
     routes_offsets(routes, topic, OFFSET_LATEST, stable);
 
     for (int32_t i = 0; i < topic->count; i++)
-        if (arg_wants_partition(args, i) && stable[i] >= 0 && stable[i] < ends[i])
+        if (wants_partition(scope, i) && stable[i] >= 0 && stable[i] < ends[i])
             fprintf(
                 stderr,
                 "cairn: warning: %s-%d: an open transaction holds back the records from offset %lld on; see "
@@ -96,9 +116,9 @@ static void warn_of_open_transactions(const struct args *args, struct routes *ro
     mem_free(stable);
 }
 
-static bool follows_partitions(const struct args *args)
+static bool follows_partitions(const struct scope *scope)
 {
-    return !arg_flag(args, "--until-end") && !arg_text(args, "--partition", NULL);
+    return !scope->until_end && !scope->has_partitions;
 }
 
 /* NULL: it does not exist yet, and the user was told that the command waits for it. */
@@ -128,12 +148,12 @@ static bool lacks_topic(const struct routes *routes)
 }
 
 /* `whole` becomes false when it lacks a partition that was wanted. */
-static void add_topic(const struct args *args, struct searcher *searcher, const char *name, struct when when,
-                      bool *whole)
+static void add_topic(const struct scope *scope, struct searcher *searcher, const char *name,
+                      struct when when, bool *whole)
 {
     struct reader *reader = searcher->reader;
     struct routed_topic *topic = look_for_topic(reader->routes, name);
-    if (!topic && follows_partitions(args))
+    if (!topic && follows_partitions(scope))
         return; /* reader_follow() reads it from its beginning, and the other topics meanwhile. */
     if (!topic) {
         topic = await_topic(reader->routes, name);
@@ -143,13 +163,13 @@ static void add_topic(const struct args *args, struct searcher *searcher, const 
     int32_t count = topic->count, wanted = 0;
     int64_t *starts = mem_alloc((size_t)count * sizeof *starts),
             *ends = mem_alloc((size_t)count * sizeof *ends);
-    bool until_end = arg_flag(args, "--until-end");
-    warn_of_open_transactions(args, reader->routes, topic);
+    bool until_end = scope->until_end;
+    warn_of_open_transactions(scope, reader->routes, topic);
     routes_places(reader->routes, topic, when, starts);
     if (until_end)
         routes_offsets(reader->routes, topic, OFFSET_LATEST, ends);
     for (int32_t i = 0; i < count; i++) {
-        if (!arg_wants_partition(args, i))
+        if (!wants_partition(scope, i))
             continue;
         wanted++;
         if (starts[i] < 0 || (until_end && ends[i] < 0)) {
@@ -159,7 +179,7 @@ static void add_topic(const struct args *args, struct searcher *searcher, const 
         }
         struct reading rest = {
             .topic = topic, .partition = i, .next = starts[i], .until = until_end ? ends[i] : INT64_MAX};
-        if (searcher->filter.contains.size > 0 && !arg_flag(args, "--decode")) /* Brokers search raw bytes. */
+        if (searcher->filter.contains.size > 0 && !scope->decodes) /* Brokers search raw bytes. */
             searcher_run(searcher, &rest);
         reader_add(reader, topic, i, rest.next, rest.until);
     }
@@ -172,23 +192,24 @@ static void add_topic(const struct args *args, struct searcher *searcher, const 
 }
 
 /* false: there were partitions that nobody can read now. */
-static bool read_alone(const struct args *args, struct output *output, struct when when)
+static bool read_alone(const struct scope *scope, struct output *output, struct when when)
 {
     const char *name;
     bool whole = true;
     output->sink.reader->routes->partial = true;
     struct map named = {0};
-    for (int at = 0; (name = arg_operand(args, &at));)
+    for (int at = 0; (name = arg_operand(scope->args, &at));)
         if (!map_put_str(&named, str_of(name), &named))
-            add_topic(args, &output->searcher, name, when, &whole);
+            add_topic(scope, &output->searcher, name, when, &whole);
     map_free(&named);
     reader_start(output->sink.reader);
     struct reader *reader = output->sink.reader;
-    while (!reader_done(reader) ||
-           (lacks_topic(reader->routes) && !reader->stopped && !reader->failure.size)) {
-        if (follows_partitions(args))
+    bool is_waiting = lacks_topic(reader->routes);
+    while (!reader_done(reader) || (is_waiting && !reader->stopped && !reader->failure.size)) {
+        if (follows_partitions(scope))
             reader_follow(reader);
-        if (lacks_topic(reader->routes))
+        is_waiting = is_waiting && lacks_topic(reader->routes);
+        if (is_waiting)
             routes_doubt(reader->routes);
         client_turn(reader->routes->client, INT64_MAX);
         sink_flush(&output->sink);
@@ -198,8 +219,9 @@ static bool read_alone(const struct args *args, struct output *output, struct wh
 }
 
 /* Ends in an orderly way also by Ctrl-C or when the reader of a pipe has gone: others shall go on at once. */
-static bool read_as_member(const struct args *args, struct output *output, struct when when)
+static bool read_as_member(const struct scope *scope, struct output *output, struct when when)
 {
+    const struct args *args = scope->args;
     struct routes *routes = output->sink.reader->routes;
     struct client *client = routes->client;
     struct member member;
@@ -214,8 +236,8 @@ static bool read_as_member(const struct args *args, struct output *output, struc
     member.flush = sink_flush;
     for (int at = 0; (name = arg_operand(args, &at));) {
         struct routed_topic *topic = await_topic(routes, name);
-        warn_of_open_transactions(args, member.reader->routes, topic);
-        member_subscribe(&member, topic, arg_flag(args, "--until-end"));
+        warn_of_open_transactions(scope, member.reader->routes, topic);
+        member_subscribe(&member, topic, scope->until_end);
     }
     sink_catch_signals(&output->sink);
     while (!output->sink.reader->stopped && !output->sink.reader->failure.size && !member.finished) {
@@ -265,10 +287,14 @@ int cli_consume(const struct args *args)
     output.searcher.filter.contains = (struct bytes){(const uint8_t *)contains.data, contains.size};
     if (arg_flag(args, "--decode"))
         output.decoder = open_decoder(args, &output);
+    struct scope scope = scope_of(args);
+    const char *name;
+    for (int at = 0; (name = arg_operand(args, &at));)
+        routes_add(&routes, str_of(name));
     if (alone)
-        failed = !read_alone(args, &output, when);
+        failed = !read_alone(&scope, &output, when);
     else
-        failed = !read_as_member(args, &output, when);
+        failed = !read_as_member(&scope, &output, when);
     failed |= reader.failure.size || output.sink.closed;
     if (reader.failure.size)
         fprintf(stderr, "cairn: %.*s\n", (int)reader.failure.size, reader.failure.data);

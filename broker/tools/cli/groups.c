@@ -86,8 +86,9 @@ int cli_group_describe(const struct args *args)
 {
     struct client *client = client_open(args);
     struct routes routes;
-    struct table table = table_of(args, arg_flag(args, "--rebalances") ? "group time reason"
-                                                                       : OFFSET_COLUMNS " waiting next_due");
+    bool shows_rebalances = arg_flag(args, "--rebalances");
+    struct table table =
+        table_of(args, shows_rebalances ? "group time reason" : OFFSET_COLUMNS " waiting next_due");
     bool has_share_group = false;
     const char *name;
     int status = 0;
@@ -103,7 +104,7 @@ int cli_group_describe(const struct args *args)
 
         struct str topic;
         void *unused;
-        if (arg_flag(args, "--rebalances"))
+        if (shows_rebalances)
             put_rebalances(&view, &table);
         else
             for (size_t t = 0; map_next_key(&view.topics, &t, &topic, &unused);)
@@ -116,7 +117,7 @@ int cli_group_describe(const struct args *args)
         has_share_group |= !failed && view.described.type == GROUP_TYPE_SHARE;
         group_view_free(&view);
     }
-    if (!has_share_group && !arg_flag(args, "--rebalances"))
+    if (!has_share_group && !shows_rebalances)
         table_narrow(&table, OFFSET_COLUMNS);
     table_print(&table);
     routes_free(&routes);

@@ -68,17 +68,6 @@ int16_t cluster_coordinator(struct client *client, enum coordinator_of what, con
     return error;
 }
 
-int64_t cluster_committed(const struct offset_fetch_response_group *group, struct str topic,
-                          int32_t partition)
-{
-    for (int32_t t = 0; t < group->topics.count; t++)
-        for (int32_t p = 0;
-             str_eq(group->topics.items[t].name, topic) && p < group->topics.items[t].partitions.count; p++)
-            if (group->topics.items[t].partitions.items[p].partition_index == partition)
-                return group->topics.items[t].partitions.items[p].committed_offset;
-    return -1;
-}
-
 const struct incremental_alter_configs_request *config_request(struct arena *arena, int8_t type,
                                                                struct str name,
                                                                const struct config_change *changes,

@@ -32,9 +32,6 @@ enum coordinator_of { COORDINATOR_OF_GROUP, COORDINATOR_OF_TRANSACTIONS }; /* As
 /* Asks once who coordinates a group or a transactional id, and learns that broker. Yields Kafka's error. */
 int16_t cluster_coordinator(struct client *client, enum coordinator_of what, const char *name,
                             int32_t *broker);
-/* Where a group is in a partition, by what OffsetFetch said; -1: nowhere. */
-int64_t cluster_committed(const struct offset_fetch_response_group *group, struct str topic,
-                          int32_t partition);
 
 struct config_change {
     struct str name, value; /* The value is null for a setting that goes. */

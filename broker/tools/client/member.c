@@ -2,6 +2,8 @@
 #include "broker/tools/client/member.h"
 
 #include "broker/tools/client/cluster.h"
+#include "common/minmax.h"
+#include "common/sort.h"
 #include "protocol/list_offsets.h"
 
 #include <stdio.h>
@@ -29,6 +31,7 @@ void member_subscribe(struct member *member, struct routed_topic *routed, bool u
     struct member_topic *topic = vec_add(&member->topics);
     topic->topic = routed;
     topic->count = routed->count;
+    map_put_str(&member->positions, str_of(routed->name), (void *)(uintptr_t)member->topics.count);
     member->told = false;
     if (until_end) {
         topic->ends = mem_alloc((size_t)topic->count * sizeof *topic->ends);
@@ -89,12 +92,16 @@ bool member_is_fine(struct member *member, int16_t error, struct str message)
 
 /* ---- what the coordinator wants ---- */
 
+static const struct member_topic *subscription(const struct member *member, struct str name)
+{
+    uintptr_t position = (uintptr_t)map_get_str(&member->positions, name);
+    return position ? &member->topics.items[position - 1] : NULL;
+}
+
 struct routed_topic *member_topic(const struct member *member, struct uuid id)
 {
-    for (size_t i = 0; i < member->topics.count; i++)
-        if (uuid_eq(member->topics.items[i].topic->id, id))
-            return member->topics.items[i].topic;
-    return NULL;
+    const struct routed_topic *topic = routes_topic_by_id(member->reader->routes, id);
+    return topic ? member_topic_named(member, str_of(topic->name)) : NULL;
 }
 
 struct str *member_topic_names(const struct member *member, struct arena *arena)
@@ -107,37 +114,32 @@ struct str *member_topic_names(const struct member *member, struct arena *arena)
 
 struct routed_topic *member_topic_named(const struct member *member, struct str name)
 {
-    for (size_t i = 0; i < member->topics.count; i++)
-        if (str_eq(str_of(member->topics.items[i].topic->name), name))
-            return member->topics.items[i].topic;
-    return NULL;
+    const struct member_topic *subscribed = subscription(member, name);
+    return subscribed ? subscribed->topic : NULL;
 }
 
-static struct claim *find_claim(const struct member *member, const struct wanted *wanted)
+static int compare_claims(const void *a, const void *b)
 {
-    for (size_t i = 0; i < member->claims.count; i++)
-        if (member->claims.items[i].partition == wanted->partition &&
-            uuid_eq(member->claims.items[i].id, wanted->topic))
-            return &member->claims.items[i];
-    return NULL;
+    const struct claim *one = a, *other = b;
+    int order = memcmp(&one->id, &other->id, sizeof one->id);
+    return order ? order : compare_ints(one->partition, other->partition);
 }
 
-static bool is_wanted(const struct member *member, const struct claim *claim)
+/* Searches the first `count` claims, which must be sorted. */
+static struct claim *find_claim(const struct member *member, size_t count, struct partition_key key)
 {
-    for (size_t i = 0; i < member->wanted.count; i++)
-        if (member->wanted.items[i].partition == claim->partition &&
-            uuid_eq(member->wanted.items[i].topic, claim->id))
-            return true;
-    return false;
+    struct claim sought = {.id = key.topic_id, .partition = key.index};
+    return sort_find(&sought, member->claims.items, count, sizeof sought, compare_claims);
 }
 
-/* Is it the first claim to a partition of its topic? */
-static bool is_first(const struct member *member, size_t claim)
+/* How many claims, from this one on, are to partitions of its topic. */
+static int32_t claims_to_topic(const struct member *member, size_t first)
 {
-    for (size_t i = 0; i < claim; i++)
-        if (uuid_eq(member->claims.items[i].id, member->claims.items[claim].id))
-            return false;
-    return true;
+    size_t end = first;
+    while (end < member->claims.count &&
+           uuid_eq(member->claims.items[end].id, member->claims.items[first].id))
+        end++;
+    return (int32_t)(end - first);
 }
 
 static void put_owned(const struct member *member, struct arena *arena,
@@ -146,16 +148,14 @@ static void put_owned(const struct member *member, struct arena *arena,
     int32_t most = (int32_t)member->claims.count;
     wire_array(arena, &request->topic_partitions, consumer_group_heartbeat_request_topic_partition, most);
     request->topic_partitions.count = 0;
-    for (size_t t = 0; t < member->claims.count; t++) {
-        if (!is_first(member, t))
-            continue;
+    for (size_t at = 0; at < member->claims.count;) {
         struct consumer_group_heartbeat_request_topic_partition *out =
             &request->topic_partitions.items[request->topic_partitions.count++];
-        out->topic_id = member->claims.items[t].id;
-        out->partitions.items = arena_alloc(arena, member->claims.count * sizeof(int32_t));
-        for (size_t i = t; i < member->claims.count; i++)
-            if (uuid_eq(member->claims.items[i].id, out->topic_id))
-                out->partitions.items[out->partitions.count++] = member->claims.items[i].partition;
+        out->topic_id = member->claims.items[at].id;
+        out->partitions.count = claims_to_topic(member, at);
+        out->partitions.items = arena_alloc(arena, (size_t)out->partitions.count * sizeof(int32_t));
+        for (int32_t i = 0; i < out->partitions.count; i++)
+            out->partitions.items[i] = member->claims.items[at++].partition;
     }
 }
 
@@ -193,10 +193,10 @@ static void heartbeat(struct member *member)
             member->wanted.count = 0;
         for (int32_t t = 0; response->assignment && t < response->assignment->topic_partitions.count; t++)
             for (int32_t p = 0; p < response->assignment->topic_partitions.items[t].partitions.count; p++)
-                vec_push(
-                    &member->wanted,
-                    ((struct wanted){response->assignment->topic_partitions.items[t].topic_id,
-                                     response->assignment->topic_partitions.items[t].partitions.items[p]}));
+                vec_push(&member->wanted,
+                         ((struct partition_key){
+                             response->assignment->topic_partitions.items[t].topic_id,
+                             response->assignment->topic_partitions.items[t].partitions.items[p]}));
     }
     arena_free(&arena);
 }
@@ -213,11 +213,19 @@ static void report(struct member *member)
 
 static void give_up(struct member *member)
 {
+    for (size_t i = 0; i < member->claims.count; i++)
+        member->claims.items[i].is_wanted = false;
+    for (size_t i = 0; i < member->wanted.count; i++) {
+        struct claim *claim = find_claim(member, member->claims.count, member->wanted.items[i]);
+        if (claim)
+            claim->is_wanted = true;
+    }
+
     for (size_t i = 0; i < member->claims.count; i++) {
         struct claim *claim = &member->claims.items[i];
         if (claim->reading)
             claim->position = claim->reading->given;
-        if (claim->reading && !is_wanted(member, claim)) {
+        if (claim->reading && !claim->is_wanted) {
             reader_remove(member->reader, claim->reading);
             claim->reading = NULL;
         }
@@ -232,16 +240,15 @@ static struct offset_commit_request *make_commit(const struct member *member, st
     request->generation_id_or_member_epoch = member->epoch;
     wire_array(arena, &request->topics, offset_commit_request_topic, (int32_t)member->claims.count);
     request->topics.count = 0;
-    for (size_t t = 0; t < member->claims.count; t++) {
+    for (size_t at = 0; at < member->claims.count;) {
         struct offset_commit_request_topic *topic = &request->topics.items[request->topics.count];
-        if (!is_first(member, t))
-            continue;
-        topic->topic_id = member->claims.items[t].id;
-        wire_array(arena, &topic->partitions, offset_commit_request_partition, (int32_t)member->claims.count);
+        int32_t count = claims_to_topic(member, at);
+        topic->topic_id = member->claims.items[at].id;
+        wire_array(arena, &topic->partitions, offset_commit_request_partition, count);
         topic->partitions.count = 0;
-        for (size_t i = t; i < member->claims.count; i++) {
-            const struct claim *claim = &member->claims.items[i];
-            if (!uuid_eq(claim->id, topic->topic_id) || claim->position == claim->committed)
+        for (int32_t i = 0; i < count; i++) {
+            const struct claim *claim = &member->claims.items[at++];
+            if (claim->position == claim->committed)
                 continue;
             struct offset_commit_request_partition *out = &topic->partitions.items[topic->partitions.count++];
             out->partition_index = claim->partition;
@@ -259,6 +266,20 @@ static bool is_settled(struct member *member, int16_t error)
            member_is_fine(member, error, STR_NULL);
 }
 
+static void note_committed(struct member *member)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < member->claims.count; i++) {
+        struct claim claim = member->claims.items[i];
+        claim.committed = claim.position;
+        if (claim.reading)
+            member->claims.items[kept++] = claim;
+        else
+            member->told = false;
+    }
+    member->claims.count = kept;
+}
+
 /* true: the group knows how far we are, and what was given up is no longer ours. */
 static bool commit(struct member *member)
 {
@@ -273,23 +294,45 @@ static bool commit(struct member *member)
             for (int32_t p = 0; done && p < response->topics.items[t].partitions.count; p++)
                 done = is_settled(member, response->topics.items[t].partitions.items[p].error_code);
     }
-    for (size_t i = member->claims.count; done && i-- > 0;) {
-        struct claim *claim = &member->claims.items[i];
-        claim->committed = claim->position;
-        if (claim->reading)
-            continue;
-        vec_remove(&member->claims, i);
-        member->told = false;
-    }
-    if (done)
+    if (done) {
+        note_committed(member);
         member->commit_ms = client_now(client_of_member(member)) + COMMIT_MS;
+    }
     arena_free(&arena);
     return done;
 }
 
 /* ---- where the group is ---- */
 
-/* Of all partitions of all our topics; NULL: not now. */
+static int compare_fetched_topics(const void *a, const void *b)
+{
+    const struct offset_fetch_response_group_topic *one = a, *other = b;
+    return str_cmp(one->name, other->name);
+}
+
+static int compare_fetched_partitions(const void *a, const void *b)
+{
+    const struct offset_fetch_response_group_topic_partition *one = a, *other = b;
+    return compare_ints(one->partition_index, other->partition_index);
+}
+
+/* By what fetch_committed() has returned; -1: the group has no offset there. */
+static int64_t committed_offset(const struct offset_fetch_response_group *group, const char *name,
+                                int32_t index)
+{
+    const struct offset_fetch_response_group_topic named = {.name = str_of(name)}, *topic;
+    const struct offset_fetch_response_group_topic_partition numbered = {.partition_index = index},
+                                                             *partition = NULL;
+
+    topic = sort_find(&named, group->topics.items, (size_t)max_of(group->topics.count, 0), sizeof named,
+                      compare_fetched_topics);
+    if (topic && topic->partitions.count > 0)
+        partition = sort_find(&numbered, topic->partitions.items, (size_t)topic->partitions.count,
+                              sizeof numbered, compare_fetched_partitions);
+    return partition ? partition->committed_offset : -1;
+}
+
+/* Of all partitions of all our topics, sorted; NULL: not now. */
 static const struct offset_fetch_response_group *fetch_committed(struct member *member, struct arena *arena)
 {
     struct offset_fetch_request *request = wire_new(arena, offset_fetch_request);
@@ -310,59 +353,83 @@ static const struct offset_fetch_response_group *fetch_committed(struct member *
         for (int32_t p = 0; p < group->topics.items[t].partitions.count; p++)
             if (!member_is_fine(member, group->topics.items[t].partitions.items[p].error_code, STR_NULL))
                 return NULL;
+
+    sort_array(&group->topics, compare_fetched_topics);
+    for (int32_t t = 0; t < group->topics.count; t++)
+        sort_array(&group->topics.items[t].partitions, compare_fetched_partitions);
     return group;
 }
 
-static void begin(struct member *member, struct routed_topic *topic, const struct wanted *wanted,
-                  const struct offset_fetch_response_group *group)
+/* What take_on() has looked up. */
+struct lookups {
+    struct arena arena;
+    const struct offset_fetch_response_group *group;
+    const struct routed_topic *topic; /* An assignment names one topic after the other. */
+    int64_t *starts;                  /* Where a group without offsets begins in its partitions. */
+    int32_t count;
+};
+
+static int64_t default_start(struct member *member, struct lookups *lookups, struct routed_topic *topic,
+                             int32_t partition)
 {
-    int64_t committed = cluster_committed(group, str_of(topic->name), wanted->partition), start = committed,
-            until = INT64_MAX;
-    if (committed < 0) {
-        int64_t *starts = mem_alloc((size_t)topic->count * sizeof *starts);
-        routes_places(member->reader->routes, topic, member->from, starts);
-        start = starts[wanted->partition];
-        mem_free(starts);
+    if (lookups->topic != topic || partition >= lookups->count) {
+        lookups->topic = topic;
+        lookups->count = topic->count;
+        lookups->starts = arena_alloc(&lookups->arena, (size_t)topic->count * sizeof *lookups->starts);
+        routes_places(member->reader->routes, topic, member->from, lookups->starts);
     }
-    if (start < 0) /* Its topic is gone. */
+    return lookups->starts[partition];
+}
+
+static void begin(struct member *member, struct lookups *lookups, struct routed_topic *topic,
+                  struct partition_key wanted)
+{
+    int64_t committed = committed_offset(lookups->group, topic->name, wanted.index), until = INT64_MAX;
+    int64_t start = committed < 0 ? default_start(member, lookups, topic, wanted.index) : committed;
+    if (start < 0 || !uuid_eq(topic->id, wanted.topic_id)) /* Its topic is gone. */
         return;
-    for (size_t i = 0; i < member->topics.count; i++)
-        if (member->topics.items[i].topic == topic && member->topics.items[i].ends)
-            until = wanted->partition < member->topics.items[i].count
-                        ? member->topics.items[i].ends[wanted->partition]
-                        : 0;
+
+    const struct member_topic *subscribed = subscription(member, str_of(topic->name));
+    if (subscribed->ends)
+        until = wanted.index < subscribed->count ? subscribed->ends[wanted.index] : 0;
     vec_push(&member->claims,
-             ((struct claim){wanted->topic, wanted->partition,
-                             reader_add(member->reader, topic, wanted->partition, start, until), start,
-                             committed}));
+             ((struct claim){.id = wanted.topic_id,
+                             .partition = wanted.index,
+                             .reading = reader_add(member->reader, topic, wanted.index, start, until),
+                             .position = start,
+                             .committed = committed}));
     member->told = false;
 }
 
 /* false: something that we shall have is still missing. */
 static bool take_on(struct member *member)
 {
-    struct arena arena = {0};
-    const struct offset_fetch_response_group *group = NULL;
+    struct lookups lookups = {0};
+    size_t sorted = member->claims.count;
     bool complete = true;
     for (size_t i = 0; i < member->wanted.count && complete; i++) {
-        const struct wanted wanted = member->wanted.items[i];
-        struct routed_topic *topic = member_topic(member, wanted.topic);
-        if (find_claim(member, &wanted))
+        struct partition_key wanted = member->wanted.items[i];
+        /* An assignment that another member has written may name a partition twice. */
+        if (find_claim(member, sorted, wanted) || reader_find(member->reader, wanted))
             continue;
+
+        struct routed_topic *topic = member_topic(member, wanted.topic_id);
         if (topic)
             routes_grow(topic);
-        if (!topic || wanted.partition >= topic->known) { /* Newer than what we know of the cluster. */
+        if (!topic || wanted.index >= topic->known) { /* Newer than what we know of the cluster. */
             routes_doubt(member->reader->routes);
             member->retry_ms = client_now(client_of_member(member)) + RETRY_MS;
             complete = false;
-        } else if (group || (group = fetch_committed(member, &arena))) {
-            begin(member, topic, &wanted, group);
+        } else if (lookups.group || (lookups.group = fetch_committed(member, &lookups.arena))) {
+            begin(member, &lookups, topic, wanted);
         } else {
             complete = false;
         }
     }
+    if (member->claims.count > sorted)
+        sort_array(&member->claims, compare_claims);
     reader_start(member->reader);
-    arena_free(&arena);
+    arena_free(&lookups.arena);
     return complete;
 }
 
@@ -375,7 +442,7 @@ static void look_for_end(struct member *member)
     for (size_t i = 0; finished && i < member->topics.count; i++)
         for (int32_t p = 0; finished && p < member->topics.items[i].count; p++)
             finished = member->topics.items[i].ends[p] == 0 ||
-                       cluster_committed(group, str_of(member->topics.items[i].topic->name), p) >=
+                       committed_offset(group, member->topics.items[i].topic->name, p) >=
                            member->topics.items[i].ends[p];
     member->finished = finished;
     if (!finished && group)
@@ -455,10 +522,16 @@ bool member_leave(struct member *member)
         member_ask(member, API_CONSUMER_GROUP_HEARTBEAT, 1, make_report(member, &arena), &arena);
         arena_free(&arena);
     }
+    member_free(member);
+    return done;
+}
+
+void member_free(struct member *member)
+{
     for (size_t i = 0; i < member->topics.count; i++)
         mem_free(member->topics.items[i].ends);
     vec_free(&member->topics);
+    map_free(&member->positions);
     vec_free(&member->claims);
     vec_free(&member->wanted);
-    return done;
 }

@@ -29,11 +29,7 @@ struct claim {      /* A partition that we have. */
     int32_t partition;
     struct reading *reading; /* NULL: given up, but not committed yet. */
     int64_t position, committed;
-};
-
-struct wanted { /* A partition that we shall have. */
-    struct uuid topic;
-    int32_t partition;
+    bool is_wanted;
 };
 
 enum member_protocol {
@@ -64,9 +60,10 @@ struct member {
     bool told;           /* The coordinator knows what we have. */
     int64_t beat_ms, commit_ms, retry_ms;
     VEC(struct member_topic) topics;
-    VEC(struct claim) claims;
-    VEC(struct wanted) wanted;
-    bool finished; /* The group has read all up to the ends. */
+    struct map positions;             /* A topic's name -> its position in `topics`, plus one. */
+    VEC(struct claim) claims;         /* Sorted by topic id and partition. */
+    VEC(struct partition_key) wanted; /* The partitions that we shall have. */
+    bool finished;                    /* The group has read all up to the ends. */
     /* Puts out what was given to on_record: only that is committed. false: it cannot. */
     bool (*flush)(void *context);
 };
@@ -90,6 +87,8 @@ bool member_is_fine(struct member *member, int16_t error, struct str message);
 bool member_find_coordinator(struct member *member);
 struct routed_topic *member_topic(const struct member *member, struct uuid id);   /* NULL: not subscribed. */
 struct str *member_topic_names(const struct member *member, struct arena *arena); /* topics.count of them. */
+
+void member_free(struct member *member);
 
 void member_classic_report(struct member *member);
 void member_classic_leave(struct member *member);

@@ -131,7 +131,7 @@ static void want(struct member *member, const struct consumer_protocol_assignmen
     const struct routed_topic *topic = member_topic_named(member, range->topic);
     for (int32_t i = 0; topic && i < range->partitions.count; i++)
         if (range->partitions.items[i] >= 0) /* Another member has written this. */
-            vec_push(&member->wanted, ((struct wanted){topic->id, range->partitions.items[i]}));
+            vec_push(&member->wanted, ((struct partition_key){topic->id, range->partitions.items[i]}));
 }
 
 static void synchronize(struct member *member, const struct join_group_response *joined, struct arena *arena)

@@ -1,25 +1,38 @@
 /* reader.c - see reader.h. */
 #include "broker/tools/client/reader.h"
 
+#include "common/minmax.h"
 #include "protocol/list_offsets.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum {
+    FETCH_VERSION = 13,
     POLL_MS = 500,
+    CLOSE_MS = 200, /* For all fetch sessions together. */
     ANSWER_MS = 30000,
     FETCH_BYTES = 8 * 1024 * 1024,
     PARTITION_BYTES = 1024 * 1024,
     UNPACK_MAX = 256 * 1024 * 1024
 };
 
-/* A poll that is under way. */
-struct question {
+/* A broker that leads, or has led, partitions that are read. */
+struct source {
+    struct reader_session session; /* First. */
     struct reader *reader;
     int32_t broker;
-    int64_t since_ms;
-    int64_t refused; /* Of one for the start of a log: the offset that was not in it. */
+    bool is_polled;
+    int64_t polled_ms;
+    bool is_deposed; /* It has lost a partition since that poll was sent. */
+    bool again;      /* The last poll failed, and the next waits for an answer about routes. */
+};
+
+/* A request for the start of a log that is under way. */
+struct question {
+    struct reader *reader;
+    struct partition_key key;
+    int64_t refused; /* The offset that was not in the log. */
 };
 
 static void pump(struct reader *reader);
@@ -29,15 +42,39 @@ static bool is_done(const struct reading *reading)
     return reading->next >= reading->until;
 }
 
-struct place {
-    const struct routed_topic *topic;
-    int64_t partition;
-};
-
-static struct reading *find(const struct reader *reader, struct str topic, int32_t partition)
+struct reading *reader_find(const struct reader *reader, struct partition_key key)
 {
-    struct place place = {map_get_str(&reader->routes->topics, topic), partition};
-    return map_get(&reader->places, &place, sizeof place);
+    return map_get(&reader->places, &key, sizeof key);
+}
+
+static struct source *source_of(struct reader *reader, int32_t broker)
+{
+    struct source *source = map_get_int(&reader->sources, broker);
+    if (!source) {
+        source = mem_zalloc(sizeof *source);
+        reader_session_init(&source->session);
+        source->reader = reader;
+        source->broker = broker;
+        map_put_int(&reader->sources, broker, source);
+    }
+    return source;
+}
+
+/* Puts it into the session with its leader, or into none. Call it when something about it has changed. */
+static void place(struct reader *reader, struct reading *reading)
+{
+    struct source *former = (struct source *)(void *)reading->fetched.session;
+    int32_t leader = reading->topic->partitions[reading->partition].leader;
+    bool is_wanted = !is_done(reading) && !reading->again;
+    if (former && former->broker != leader)
+        former->is_deposed = true;
+    if (is_wanted && leader < 0)
+        routes_doubt(reader->routes);
+
+    if (!is_wanted || leader < 0)
+        reader_session_leave(&reading->fetched);
+    else if (!former || former->broker != leader || reading->fetched.offset != reading->next)
+        reader_session_put(&source_of(reader, leader)->session, &reading->fetched, reading->next);
 }
 
 /* ---- places that are gone ---- */
@@ -47,6 +84,7 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
     struct question *question = context;
     struct reader *reader = question->reader;
     const struct list_offsets_response *response = body;
+    struct reading *reading = reader_find(reader, question->key);
     int64_t refused = question->refused;
     (void)arena;
     mem_free(question);
@@ -54,7 +92,6 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
         return;
     if (!err && response->topics.count == 1 && response->topics.items[0].partitions.count == 1) {
         const struct list_offsets_response_partition *found = &response->topics.items[0].partitions.items[0];
-        struct reading *reading = find(reader, response->topics.items[0].name, found->partition_index);
         if (reading && reading->next != refused) /* An earlier answer has helped. */
             reading = NULL;
         if (reading && !found->error_code && found->offset > reading->next) {
@@ -65,6 +102,7 @@ static void on_start_found(void *context, enum err err, void *body, struct arena
                 reading->given = found->offset < reading->until ? found->offset : reading->until;
             reading->next = found->offset;
             reader->left -= is_done(reading);
+            place(reader, reading);
         } else if (reading && !found->error_code && !reader->failure.size) {
             buf_printf(
                 &reader->failure,
@@ -85,6 +123,7 @@ static void find_start(struct reader *reader, struct reading *reading, int64_t r
     struct question *question = mem_zalloc(sizeof *question);
     struct list_offsets_request *request = wire_new(&arena, list_offsets_request);
     question->reader = reader;
+    question->key = reading->fetched.key;
     question->refused = refused;
     request->replica_id = -1;
     wire_array(&arena, &request->topics, list_offsets_request_topic, 1);
@@ -227,7 +266,7 @@ static void watch_storage(const struct reader *reader, struct reading *reading, 
         fprintf(stderr,
                 "cairn: warning: %s-%d: the broker cannot read offset %lld (KAFKA_STORAGE_ERROR); retrying. "
                 "`cairn doctor` shows the cause\n",
-                reading->topic->name, reading->partition, (long long)reading->asked_from);
+                reading->topic->name, reading->partition, (long long)reading->next);
         reading->warn_ms = INT64_MAX;
     }
 }
@@ -254,7 +293,7 @@ static void take_partition(struct reader *reader, struct reading *reading,
     slice->records.size = 0;
     reading->again = true;
     if (from->error_code == KE_OFFSET_OUT_OF_RANGE)
-        find_start(reader, reading, reading->asked_from);
+        find_start(reader, reading, reading->next);
     else if (routes_heal(from->error_code))
         routes_doubt(reader->routes);
     else if (!reader->failure.size)
@@ -262,119 +301,133 @@ static void take_partition(struct reader *reader, struct reading *reading,
                    kafka_error_name(from->error_code));
 }
 
-static void on_reply(void *context, enum err err, void *body, struct arena *arena)
+/* Returns the slices of records that the response has for the reader, and sets `count`. */
+static struct slice *take_response(struct source *source, const struct fetch_response *response,
+                                   struct arena *arena, size_t *count)
 {
-    struct question *question = context;
-    struct reader *reader = question->reader;
-    const struct fetch_response *response = body;
-    struct slice *slices = NULL;
-    size_t count = 0;
-    bool failed = err || response->error_code;
-    if (!failed) {
-        tally_add(&reader->tallies.latency_ms, client_now(reader->routes->client) - question->since_ms);
-        tally_add(&reader->tallies.throttle_ms, response->throttle_time_ms);
-    }
-    map_remove_int(&reader->questions, question->broker);
-    for (size_t i = 0; i < reader->readings.count; i++) {
-        struct reading *reading = reader->readings.items[i];
-        reading->answered = reading->asked == question->broker;
-        if (!reading->answered)
-            continue;
-        reading->asked = -1;
-        reading->again = failed;
-    }
-    mem_free(question);
-    if (reader->closing)
-        return;
-    if (failed) {
-        routes_doubt(reader->routes);
-        return;
-    }
-    slices = arena_alloc(arena, (reader->readings.count + 1) * sizeof *slices);
+    struct reader *reader = source->reader;
+    size_t room = 1;
+    for (int32_t t = 0; t < response->topics.count; t++)
+        room += (size_t)max_of(response->topics.items[t].partitions.count, 0);
+    struct slice *slices = arena_alloc(arena, room * sizeof *slices);
+
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t p = 0; p < response->topics.items[t].partitions.count; p++) {
             const struct fetch_response_partition *from = &response->topics.items[t].partitions.items[p];
-            struct reading *reading = find(reader, response->topics.items[t].topic, from->partition_index);
-            if (reading && reading->answered && count < reader->readings.count)
-                take_partition(reader, reading, from, &slices[count++]);
+            struct reading *reading = reader_find(
+                reader, (struct partition_key){response->topics.items[t].topic_id, from->partition_index});
+            if (!reading || reading->fetched.session != &source->session || !reading->fetched.is_known)
+                continue;
+
+            take_partition(reader, reading, from, &slices[(*count)++]);
+            if (from->records.size > 0) /* Also without a whole batch, or the broker need not look again. */
+                reader_session_put(&source->session, &reading->fetched, reading->next);
+            place(reader, reading);
         }
+    return slices;
+}
+
+static bool is_session_error(int16_t error)
+{
+    return error == KE_FETCH_SESSION_ID_NOT_FOUND || error == KE_INVALID_FETCH_SESSION_EPOCH ||
+           error == KE_FETCH_SESSION_TOPIC_ID_ERROR;
+}
+
+static void on_reply(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct source *source = context;
+    struct reader *reader = source->reader;
+    const struct fetch_response *response = err ? NULL : body;
+    source->is_polled = false;
+    if (reader->closing)
+        return;
+
+    if (!response || response->error_code) {
+        bool has_lost_session =
+            response && source->session.epoch > 0 && is_session_error(response->error_code);
+        reader_session_advance(&source->session, response);
+        source->again = !has_lost_session;
+        if (has_lost_session)
+            pump(reader);
+        else
+            routes_doubt(reader->routes);
+        return;
+    }
+
+    size_t count = 0;
+    tally_add(&reader->tallies.latency_ms, client_now(reader->routes->client) - source->polled_ms);
+    tally_add(&reader->tallies.throttle_ms, response->throttle_time_ms);
+    struct slice *slices = take_response(source, response, arena, &count);
+    reader_session_advance(&source->session, response);
     pump(reader);
     hand_out_all(reader, slices, count);
 }
 
 /* ---- questions ---- */
 
-static void ask(struct reader *reader, int32_t broker, struct peer *peer)
+static struct fetch_request *new_fetch(struct arena *arena)
 {
-    struct arena arena = {0};
-    struct fetch_request *request = wire_new(&arena, fetch_request);
-    struct fetch_request_topic *topic = NULL;
-    const struct routed_topic *last = NULL;
-    size_t count = reader->readings.count;
-    request->max_wait_ms = POLL_MS;
-    request->min_bytes = 1;
+    struct fetch_request *request = wire_new(arena, fetch_request);
     request->max_bytes = FETCH_BYTES;
     request->rack_id = STR("");
-    request->isolation_level = reader->committed;
-    wire_array(&arena, &request->topics, fetch_request_topic, (int32_t)count);
-    request->topics.count = 0;
-    for (size_t i = 0; i < count; i++) {
-        struct reading *reading = reader->readings.items[(reader->turn + i) % count];
-        if (is_done(reading) || reading->again || reading->asked >= 0 ||
-            reading->topic->partitions[reading->partition].leader != broker)
-            continue;
-        if (reading->topic != last) {
-            topic = &request->topics.items[request->topics.count++];
-            topic->topic = str_of(reading->topic->name);
-            wire_array(&arena, &topic->partitions, fetch_request_partition, reading->topic->count);
-            topic->partitions.count = 0;
-            last = reading->topic;
-        }
-        struct fetch_request_partition *partition = &topic->partitions.items[topic->partitions.count++];
-        partition->partition = reading->partition;
-        partition->fetch_offset = reading->next;
-        partition->partition_max_bytes = PARTITION_BYTES;
-        reading->asked = broker;
-        reading->asked_from = reading->next;
-    }
-    reader->turn++;
-    struct question *question = mem_alloc(sizeof *question);
-    *question = (struct question){reader, broker, client_now(reader->routes->client), -1};
-    map_put_int(&reader->questions, broker, question);
-    peer_call(peer, &(struct call){on_reply, question, API_FETCH, 12, POLL_MS + ANSWER_MS}, request);
+    return request;
+}
+
+static void poll_source(struct source *source, struct peer *peer)
+{
+    struct arena arena = {0};
+    struct fetch_request *request = new_fetch(&arena);
+    request->max_wait_ms = POLL_MS;
+    request->min_bytes = 1;
+    request->isolation_level = source->reader->committed;
+    reader_session_fill(&source->session, PARTITION_BYTES, &arena, request);
+
+    source->is_polled = true;
+    source->is_deposed = false;
+    source->polled_ms = client_now(source->reader->routes->client);
+    peer_call(peer, &(struct call){on_reply, source, API_FETCH, FETCH_VERSION, POLL_MS + ANSWER_MS}, request);
     arena_free(&arena);
 }
 
 static void pump(struct reader *reader)
 {
-    for (size_t i = 0; i < reader->readings.count && !reader_done(reader); i++) {
-        struct reading *reading = reader->readings.items[i];
-        int32_t leader = reading->topic->partitions[reading->partition].leader;
-        if (is_done(reading) || reading->again || reading->asked >= 0 ||
-            map_get_int(&reader->questions, leader))
+    struct client *client = reader->routes->client;
+    struct source *source;
+    for (size_t at = 0; !reader_done(reader) && map_next(&reader->sources, &at, &source);) {
+        if (source->is_polled || source->again || source->session.count == 0)
             continue;
-        struct peer *peer = routes_poller(reader->routes, reading->topic, reading->partition);
-        if (peer)
-            ask(reader, leader, peer);
+
+        struct peer *peer = client_poller(client, source->broker);
+        if (peer && client_can_call(client, peer))
+            poll_source(source, peer);
+        else
+            routes_doubt(reader->routes);
     }
+}
+
+static bool is_overdue(const struct source *source)
+{
+    return source->is_polled &&
+           client_now(source->reader->routes->client) - source->polled_ms > POLL_MS + HANG_MS;
 }
 
 /* The cluster has said how things are: a good moment to try again what failed. */
 static void on_routes(struct routes_watch *watch)
 {
     struct reader *reader = (struct reader *)(void *)watch;
-    int64_t now = client_now(reader->routes->client);
+    struct source *source;
     for (size_t i = 0; i < reader->readings.count; i++) {
         struct reading *reading = reader->readings.items[i];
-        int32_t leader = reading->topic->partitions[reading->partition].leader;
-        const struct question *question =
-            reading->asked >= 0 ? map_get_int(&reader->questions, reading->asked) : NULL;
         reading->again = !uuid_eq(reading->id, reading->topic->id);
         if (reading->again && !reader->shared && !reader->failure.size)
             buf_printf(&reader->failure, "topic %s was deleted and recreated", reading->topic->name);
-        if (question && leader >= 0 && leader != reading->asked &&
-            now - question->since_ms > POLL_MS + HANG_MS)
-            peer_disconnect(client_poller(reader->routes->client, reading->asked)); /* It hangs. */
+        place(reader, reading);
+    }
+
+    for (size_t at = 0; map_next(&reader->sources, &at, &source);) {
+        source->again = false;
+        if (source->is_deposed && is_overdue(source))
+            peer_disconnect(client_poller(reader->routes->client, source->broker)); /* It hangs. */
     }
     pump(reader);
 }
@@ -383,9 +436,9 @@ static void look_for_hanging(struct timer *timer)
 {
     struct reader *reader = container_of(timer, struct reader, timer);
     struct client *client = reader->routes->client;
-    struct question *question;
-    for (size_t at = 0; map_next(&reader->questions, &at, &question);)
-        if (client_now(client) - question->since_ms > POLL_MS + HANG_MS)
+    struct source *source;
+    for (size_t at = 0; map_next(&reader->sources, &at, &source);)
+        if (is_overdue(source))
             routes_doubt(reader->routes);
     timer_set(&client->timers, timer, client_now(client) + LOOK_MS);
 }
@@ -399,17 +452,56 @@ void reader_init(struct reader *reader, struct routes *routes)
     look_for_hanging(&reader->timer);
 }
 
+/* The event loop has woken up, which is all that is needed. */
+static void on_alarm(struct timer *timer)
+{
+    (void)timer;
+}
+
+/* A broker has a limited number of sessions, and keeps an abandoned one for minutes. */
+static void close_sessions(struct reader *reader)
+{
+    struct client *client = reader->routes->client;
+    const struct patience patience = {&(bool){false}, client_now(client) + CLOSE_MS};
+    struct timer alarm = {.fire = on_alarm};
+    struct source *source;
+    client->patience = &patience;
+    timer_set(&client->timers, &alarm, patience.until_ms);
+
+    for (size_t at = 0; client_now(client) < patience.until_ms && map_next(&reader->sources, &at, &source);) {
+        if (source->session.epoch == 0)
+            continue;
+
+        struct arena arena = {0};
+        struct fetch_request *request = new_fetch(&arena);
+        void *response;
+        request->session_id = source->session.id;
+        request->session_epoch = -1;
+        if (client_ask(client, source->broker, API_FETCH, FETCH_VERSION, request, &arena, &response) == OK)
+            reader_session_advance(&source->session, response);
+        arena_free(&arena);
+    }
+
+    timer_cancel(&client->timers, &alarm);
+    client->patience = NULL;
+}
+
 void reader_free(struct reader *reader)
 {
     struct peer *poller;
+    struct source *source;
     reader->closing = true;
     timer_cancel(&reader->routes->client->timers, &reader->timer);
     for (size_t at = 0; map_next(&reader->routes->client->pollers, &at, &poller);)
         peer_disconnect(poller); /* Nobody is told of answers any more. */
-    vec_free_with_items(&reader->readings);
-    map_free(&reader->questions);
-    map_free(&reader->places);
     list_unlink(&reader->watch.link);
+    close_sessions(reader);
+
+    for (size_t at = 0; map_next(&reader->sources, &at, &source);)
+        reader_session_free(&source->session);
+    map_free_with_values(&reader->sources);
+    vec_free_with_items(&reader->readings);
+    map_free(&reader->places);
     buf_free(&reader->failure);
 }
 
@@ -417,7 +509,6 @@ struct reading *reader_add(struct reader *reader, const struct routed_topic *top
                            int64_t from, int64_t until)
 {
     struct reading *reading = mem_alloc(sizeof *reading);
-    struct place place = {topic, partition};
     *reading = (struct reading){.topic = topic,
                                 .id = topic->id,
                                 .partition = partition,
@@ -425,22 +516,24 @@ struct reading *reader_add(struct reader *reader, const struct routed_topic *top
                                 .given = from,
                                 .until = until,
                                 .end = -1,
-                                .asked = -1};
+                                .fetched.key = {topic->id, partition},
+                                .position = reader->readings.count};
     vec_push(&reader->readings, reading);
-    map_put(&reader->places, &place, sizeof place, reading);
+    map_put(&reader->places, &reading->fetched.key, sizeof reading->fetched.key, reading);
     reader->left += !is_done(reading);
+    place(reader, reading);
     return reading;
 }
 
 void reader_remove(struct reader *reader, struct reading *reading)
 {
-    struct place place = {reading->topic, reading->partition};
-    for (size_t i = 0; i < reader->readings.count; i++)
-        if (reader->readings.items[i] == reading) {
-            vec_remove(&reader->readings, i);
-            break;
-        }
-    map_remove(&reader->places, &place, sizeof place);
+    struct reading *last = vec_last(&reader->readings);
+    last->position = reading->position;
+    reader->readings.items[last->position] = last;
+    reader->readings.count--;
+
+    reader_session_leave(&reading->fetched);
+    map_remove(&reader->places, &reading->fetched.key, sizeof reading->fetched.key);
     reader->left -= !is_done(reading);
     mem_free(reading);
 }

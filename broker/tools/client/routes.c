@@ -34,6 +34,7 @@ void routes_free(struct routes *routes)
         mem_free(topic);
     }
     map_free(&routes->topics);
+    map_free(&routes->by_id);
     pattern_free(routes->include);
     routes->include = NULL;
 }
@@ -58,8 +59,17 @@ static bool take_partition(struct routed_topic *topic, const struct metadata_res
     return true;
 }
 
-static void reshape(struct routed_topic *topic, struct uuid id, int32_t known)
+struct routed_topic *routes_topic_by_id(const struct routes *routes, struct uuid id)
 {
+    return map_get(&routes->by_id, &id, sizeof id);
+}
+
+static void reshape(struct routes *routes, struct routed_topic *topic, struct uuid id, int32_t known)
+{
+    if (routes_topic_by_id(routes, topic->id) == topic) /* An undeleted topic may have its id by now. */
+        map_remove(&routes->by_id, &topic->id, sizeof topic->id);
+    map_put(&routes->by_id, &id, sizeof id, topic);
+
     int32_t room = known > topic->count ? known : topic->count;
     topic->partitions = mem_realloc(topic->partitions, ((size_t)room + 1) * sizeof *topic->partitions);
     /* Of one that was deleted and made again nothing holds. */
@@ -77,7 +87,7 @@ static bool take_topic(struct routes *routes, struct routed_topic *topic,
     if (from->error_code)
         return news;
     if (!uuid_eq(topic->id, from->topic_id) || from->partitions.count > topic->known) {
-        reshape(topic, from->topic_id, from->partitions.count);
+        reshape(routes, topic, from->topic_id, from->partitions.count);
         routes->reshapings++;
         news = true;
     }
@@ -107,13 +117,17 @@ static void take_included(struct routes *routes, const struct metadata_response 
     map_free(&listed);
 }
 
-static void on_answer(void *context, enum err err, void *body, struct arena *arena)
+static void schedule(struct routes *routes)
 {
-    struct routes *routes = context;
+    if (!timer_is_set(&routes->timer))
+        timer_set(&routes->client->timers, &routes->timer, client_now(routes->client) + routes->pause_ms);
+}
+
+static void take_answer(struct routes *routes, enum err err, const struct metadata_response *response,
+                        bool is_of_all)
+{
     struct client *client = routes->client;
-    const struct metadata_response *response = body;
     bool news = false;
-    (void)arena;
     if (err) {
         client->silent = client->peers.items[0]; /* Whom the user has named first. */
         client->silence = err;
@@ -130,7 +144,7 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
     for (int32_t i = 0; i < response->brokers.count; i++)
         client_learn(client, response->brokers.items[i].node_id, response->brokers.items[i].host,
                      response->brokers.items[i].port);
-    if (routes->include)
+    if (routes->include && is_of_all)
         take_included(routes, response);
     for (int32_t i = 0; i < response->topics.count; i++) {
         struct routed_topic *topic = map_get_str(&routes->topics, response->topics.items[i].name);
@@ -146,8 +160,32 @@ static void on_answer(void *context, enum err err, void *body, struct arena *are
         routes->pause_ms = backoff_next_ms(routes->pause_ms, 2, PAUSE_MAX_MS);
     routes->answered_ms = now;
     routes->answers++;
+    if (is_of_all) {
+        routes->refreshed_ms = now;
+        routes->is_doubted = false;
+    } else if (routes->is_doubted) {
+        schedule(routes);
+    }
     list_each_safe(&routes->watches, link)
         ((struct routes_watch *)(void *)link)->changed((struct routes_watch *)(void *)link);
+}
+
+static void on_all_topics(void *context, enum err err, void *body, struct arena *arena)
+{
+    (void)arena;
+    take_answer(context, err, body, true);
+}
+
+static void on_sought_topic(void *context, enum err err, void *body, struct arena *arena)
+{
+    (void)arena;
+    take_answer(context, err, body, false);
+}
+
+static void name_topic(struct metadata_request *request, const struct routed_topic *topic)
+{
+    request->topics.items[request->topics.count++].name = str_of(topic->name);
+    request->allow_auto_topic_creation |= topic->create;
 }
 
 static void ask(struct timer *timer)
@@ -156,20 +194,22 @@ static void ask(struct timer *timer)
     struct arena arena = {0};
     struct metadata_request *request = wire_new(&arena, metadata_request);
     struct routed_topic *topic;
-    int32_t count = 0;
+    bool is_of_all = routes->is_doubted || !routes->sought;
     if (routes->asking)
         routes->client->next_peer++; /* It may hang. */
     request->allow_auto_topic_creation = false;
-    wire_array(&arena, &request->topics, metadata_request_topic, (int32_t)routes->topics.count);
-    for (size_t at = 0; map_next(&routes->topics, &at, &topic); count++) {
-        request->topics.items[count].name = str_of(topic->name);
-        request->allow_auto_topic_creation |= topic->create;
-    }
-    if (routes->include)
+    wire_array(&arena, &request->topics, metadata_request_topic,
+               is_of_all ? (int32_t)routes->topics.count : 1);
+    request->topics.count = 0;
+    for (size_t at = 0; is_of_all && map_next(&routes->topics, &at, &topic);)
+        name_topic(request, topic);
+    if (!is_of_all)
+        name_topic(request, routes->sought);
+    else if (routes->include)
         request->topics.count = -1;
     routes->asking = true;
     peer_call(client_any(routes->client),
-              &(struct call){.on_reply = on_answer,
+              &(struct call){.on_reply = is_of_all ? on_all_topics : on_sought_topic,
                              .context = routes,
                              .key = API_METADATA,
                              .version = 12,
@@ -181,13 +221,18 @@ static void ask(struct timer *timer)
 
 void routes_doubt(struct routes *routes)
 {
-    if (!timer_is_set(&routes->timer))
-        timer_set(&routes->client->timers, &routes->timer, client_now(routes->client) + routes->pause_ms);
+    routes->is_doubted = true;
+    schedule(routes);
+}
+
+static bool is_stale(const struct routes *routes)
+{
+    return client_now(routes->client) - routes->refreshed_ms > routes->age_ms;
 }
 
 void routes_refresh(struct routes *routes)
 {
-    if (client_now(routes->client) - routes->answered_ms > routes->age_ms)
+    if (is_stale(routes))
         routes_doubt(routes);
 }
 
@@ -216,6 +261,7 @@ bool routes_heal(int16_t error)
     switch (error) {
     case KE_UNKNOWN_TOPIC_OR_PARTITION: /* The broker has not heard of it yet. */
     case KE_UNKNOWN_TOPIC_ID:
+    case KE_INCONSISTENT_TOPIC_ID:
     case KE_LEADER_NOT_AVAILABLE:
     case KE_NOT_LEADER_OR_FOLLOWER:
     case KE_FENCED_LEADER_EPOCH:
@@ -233,12 +279,21 @@ bool routes_heal(int16_t error)
     }
 }
 
-void routes_await(struct routes *routes, int64_t until_ms)
+/* With `only`, the request is about that topic alone, unless somebody has a doubt. */
+static void await_answer(struct routes *routes, const struct routed_topic *only, int64_t until_ms)
 {
     int64_t before = routes->answers;
-    routes_doubt(routes);
+    routes->sought = only;
+    schedule(routes);
     while (routes->answers == before && client_now(routes->client) < until_ms)
         client_turn(routes->client, until_ms);
+    routes->sought = NULL;
+}
+
+void routes_await(struct routes *routes, int64_t until_ms)
+{
+    routes_doubt(routes);
+    await_answer(routes, NULL, until_ms);
 }
 
 /*
@@ -289,16 +344,22 @@ static void wait_for_anybody(struct routes *routes, int64_t until_ms)
     exit(1);
 }
 
-struct routed_topic *routes_add(struct routes *routes, struct str name)
+static struct routed_topic *topic_named(struct routes *routes, struct str name)
 {
     struct routed_topic *topic = map_get_str(&routes->topics, name);
     if (!topic) {
         topic = mem_zalloc(sizeof *topic);
         topic->name = mem_copy_text(name.data, (size_t)name.size);
         map_put_str(&routes->topics, name, topic);
-        routes_doubt(routes);
     }
     return topic;
+}
+
+struct routed_topic *routes_add(struct routes *routes, struct str name)
+{
+    if (!map_get_str(&routes->topics, name))
+        routes_doubt(routes);
+    return topic_named(routes, name);
 }
 
 bool routes_grow(struct routed_topic *topic)
@@ -311,15 +372,17 @@ bool routes_grow(struct routed_topic *topic)
 
 struct routed_topic *routes_find(struct routes *routes, const char *name, bool create)
 {
-    struct routed_topic *topic = routes_add(routes, str_of(name));
+    struct routed_topic *topic = topic_named(routes, str_of(name));
     topic->create |= create;
     int64_t start = client_now(routes->client), until = start + routes->find_ms;
     bool said = false;
     if (routes->answers == 0)
         wait_for_anybody(routes, until);
-    else
+    else if (is_stale(routes))
         routes_await(routes, until);
-    for (; client_now(routes->client) < until; routes_await(routes, until)) {
+    else if (topic->error || !topic->known)
+        await_answer(routes, topic, until);
+    for (; client_now(routes->client) < until; await_answer(routes, topic, until)) {
         /* A topic that was made a moment ago may not have come round yet. */
         bool missing = topic->error == KE_UNKNOWN_TOPIC_OR_PARTITION && !create;
         bool is_absent = missing && client_now(routes->client) - start > CREATED_MS;

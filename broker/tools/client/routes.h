@@ -4,6 +4,9 @@
  * Whoever is turned away by a leader, or finds it gone, calls routes_doubt(). The cluster is then asked: at
  * once first, and ever more slowly while it tells nothing new. All watches hear of each answer, and that is
  * when they try again; so nobody else needs timers or pauses for retries.
+ *
+ * A doubt concerns all topics. routes_find() asks only about its own, and not at all if that is known. A
+ * command that has many names adds them all first, so that one request finds them.
  */
 #ifndef BROKER_CLIENT_ROUTES_H
 #define BROKER_CLIENT_ROUTES_H
@@ -38,7 +41,11 @@ struct routes_watch {
 
 struct routes {
     struct client *client;
-    struct map topics; /* Name -> struct routed_topic. */
+    struct map topics;                 /* Name -> struct routed_topic. */
+    struct map by_id;                  /* The same by topic id, once that is known. */
+    const struct routed_topic *sought; /* routes_find() waits for it. */
+    bool is_doubted;                   /* The next request is about all topics. */
+    int64_t refreshed_ms;              /* When the last such request was answered. */
     struct list watches;
     struct timer timer; /* The next question. */
     bool asking; /* The last question has no answer yet. If that takes long, the next broker is asked. */
@@ -65,6 +72,7 @@ void routes_free(struct routes *routes); /* Before the client is closed. */
 struct routed_topic *routes_find(struct routes *routes, const char *name, bool create);
 /* Does not wait: it has no partitions before routes_grow(). */
 struct routed_topic *routes_add(struct routes *routes, struct str name);
+struct routed_topic *routes_topic_by_id(const struct routes *routes, struct uuid id); /* NULL: none has it. */
 bool routes_grow(struct routed_topic *topic); /* Takes up partitions that were added. false: none were. */
 
 void routes_watch(struct routes *routes, struct routes_watch *watch,

@@ -40,11 +40,8 @@ void taker_subscribe(struct taker *taker, const char *topic)
 
 static struct stand *find_stand(const struct taker *taker, struct uuid topic, int32_t partition)
 {
-    for (size_t i = 0; i < taker->stands.count; i++)
-        if (taker->stands.items[i]->reading.partition == partition &&
-            uuid_eq(taker->stands.items[i]->reading.id, topic))
-            return taker->stands.items[i];
-    return NULL;
+    struct partition_key key = {topic, partition};
+    return map_get(&taker->places, &key, sizeof key);
 }
 
 static void beat(struct taker *taker, int32_t epoch)
@@ -68,10 +65,10 @@ static void beat(struct taker *taker, int32_t epoch)
             member->wanted.count = 0;
         for (int32_t t = 0; response->assignment && t < response->assignment->topic_partitions.count; t++)
             for (int32_t p = 0; p < response->assignment->topic_partitions.items[t].partitions.count; p++)
-                vec_push(
-                    &member->wanted,
-                    ((struct wanted){response->assignment->topic_partitions.items[t].topic_id,
-                                     response->assignment->topic_partitions.items[t].partitions.items[p]}));
+                vec_push(&member->wanted,
+                         ((struct partition_key){
+                             response->assignment->topic_partitions.items[t].topic_id,
+                             response->assignment->topic_partitions.items[t].partitions.items[p]}));
     }
     arena_free(&arena);
 }
@@ -83,10 +80,10 @@ static void choose(struct taker *taker)
     for (size_t i = 0; i < taker->stands.count; i++)
         taker->stands.items[i]->wanted = false;
     for (size_t i = 0; i < member->wanted.count; i++) {
-        const struct wanted *wanted = &member->wanted.items[i];
-        struct routed_topic *topic = member_topic(member, wanted->topic);
-        struct stand *stand = find_stand(taker, wanted->topic, wanted->partition);
-        if (!topic || wanted->partition >= topic->known) { /* Newer than what we know of the cluster. */
+        const struct partition_key *wanted = &member->wanted.items[i];
+        struct routed_topic *topic = member_topic(member, wanted->topic_id);
+        struct stand *stand = find_stand(taker, wanted->topic_id, wanted->index);
+        if (!topic || wanted->index >= topic->known) { /* Newer than what we know of the cluster. */
             routes_doubt(member->reader->routes);
             continue;
         }
@@ -94,21 +91,27 @@ static void choose(struct taker *taker)
         if (!stand) {
             stand = mem_zalloc(sizeof *stand);
             stand->reading.topic = topic;
-            stand->reading.id = wanted->topic;
-            stand->reading.partition = wanted->partition;
+            stand->reading.id = wanted->topic_id;
+            stand->reading.partition = wanted->index;
             stand->broker = -1;
             vec_push(&taker->stands, stand);
+            map_put(&taker->places, wanted, sizeof *wanted, stand);
         }
         stand->wanted = true;
     }
-    for (size_t i = taker->stands.count; i-- > 0;) {
+    size_t kept = 0;
+    for (size_t i = 0; i < taker->stands.count; i++) {
         struct stand *stand = taker->stands.items[i];
-        if (stand->wanted || stand->broker >= 0)
+        struct partition_key key = {stand->reading.id, stand->reading.partition};
+        if (stand->wanted || stand->broker >= 0) {
+            taker->stands.items[kept++] = stand;
             continue;
+        }
+        map_remove(&taker->places, &key, sizeof key);
         vec_free(&stand->lent);
         mem_free(stand);
-        vec_remove(&taker->stands, i);
     }
+    taker->stands.count = kept;
 }
 
 /* ---- records ---- */
@@ -456,6 +459,6 @@ void taker_leave(struct taker *taker, bool say)
         mem_free(taker->stands.items[i]);
     }
     vec_free(&taker->stands);
-    vec_free(&member->topics);
-    vec_free(&member->wanted);
+    map_free(&taker->places);
+    member_free(member);
 }

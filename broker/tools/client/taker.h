@@ -29,6 +29,7 @@ struct stand {              /* A partition that is read. */
 struct taker {
     struct member member; /* Set its `flush`: what was printed is told only then. */
     VEC(struct stand *) stands;
+    struct map places;   /* struct partition_key -> struct stand */
     struct map sessions; /* Broker id -> struct session */
     int32_t records_max; /* In one answer. May get less, when only so many are wanted. */
     enum fate fate;      /* Of the record in on_record, which may change it. */

@@ -200,6 +200,8 @@ bool intake_run(struct intake *intake)
 {
     intake->heard_ms = client_now(intake->admin->client);
     struct names topics = find_topics(intake);
+    for (int32_t i = 0; i < topics.count; i++)
+        routes_add(&intake->routes, topics.items[i]);
     intake->starved = !topics.count && !intake->sink.reader->stopped;
     bool fine = !topics.count || (intake->shared  ? take_all
                                   : intake->group ? read_as_member
