@@ -8,6 +8,7 @@
 #include "broker/base/metadata/tables.h"
 #include "broker/base/sasl/oauth.h"
 #include "broker/base/telemetry/subscriptions.h"
+#include "broker/core/controller/config_lists.h"
 #include "common/providers.h"
 
 #include <stdio.h>
@@ -57,7 +58,7 @@ int16_t controller_check_topic_config(struct str key, struct str value, struct b
         buf_printf(why, "Null value not supported for topic configs: %.*s", STR_ARG(key));
         return KE_INVALID_CONFIG;
     }
-    if (!option_check(&option->option, value, why))
+    if (!option_check(&option->option, value, why) || !config_list_check(&option->option, value, why))
         return KE_INVALID_CONFIG;
 
     int64_t ms = str_is(key, TABLE_RETENTION) ? config_number(value) : -1;
@@ -68,23 +69,6 @@ int16_t controller_check_topic_config(struct str key, struct str value, struct b
         return KE_INVALID_CONFIG;
     }
     return KE_NONE;
-}
-
-static bool check_tag_keys(struct str key, struct str value, struct buf *why)
-{
-    char *text = mem_copy_str(str_empty(value) ? STR("") : value);
-    struct map seen = {0};
-    struct str item;
-    bool repeats = false;
-
-    for (const char *at = text; !repeats && list_next(&at, &item);)
-        repeats = map_put_str(&seen, item, text) != NULL;
-    if (repeats)
-        buf_printf(why, "%.*s must not contain duplicate tag keys.", STR_ARG(key));
-
-    map_free(&seen);
-    mem_free(text);
-    return !repeats;
 }
 
 static int16_t check_group_config(const struct config *config, struct str key, struct str value,
@@ -122,14 +106,13 @@ static int16_t check_group_config(const struct config *config, struct str key, s
     const struct topic_option *option = group_option(key);
     if (!option)
         buf_printf(why, "Unknown group config name: %.*s", STR_ARG(key));
-    if (!option || !option_check(&option->option, value, why))
+    if (!option || !option_check(&option->option, value, why) ||
+        !config_list_check(&option->option, value, why))
         return KE_INVALID_CONFIG;
     if (str_is(key, "errors.deadletterqueue.topic.name") && value.size >= 2 && !memcmp(value.data, "__", 2)) {
         buf_printf(why, "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
         return KE_INVALID_CONFIG;
     }
-    if (str_is(key, "streams.rack.aware.assignment.tags") && !check_tag_keys(key, value, why))
-        return KE_INVALID_CONFIG;
     char text[64];
     snprintf(text, sizeof text, "%.*s", STR_ARG(value));
     int64_t number = strtoll(text, NULL, 10);
@@ -260,7 +243,7 @@ static int16_t check_broker_config(const struct controller *controller, struct s
     bool good = option_is_dynamic(config.option)
                     ? check_dynamic_value(controller, config.option, key, value, why)
                     : check_stored_value(config.option, key, value, why);
-    return good ? KE_NONE : KE_INVALID_REQUEST;
+    return good && config_list_check(config.option, value, why) ? KE_NONE : KE_INVALID_REQUEST;
 }
 
 /* Which clients a subscription means. */
@@ -291,6 +274,8 @@ static int16_t check_metrics_config(struct str key, struct str value, struct buf
         }
         return KE_INVALID_REQUEST;
     }
+    if (!config_list_check(option, value, why))
+        return KE_INVALID_CONFIG;
     return !str_is(key, "match") || value.size < 0 || check_match(value, why) ? KE_NONE : KE_INVALID_CONFIG;
 }
 

@@ -6,6 +6,7 @@
  */
 #include "broker/base/config/dynamic_review.h"
 #include "broker/base/metadata/copy_lag.h"
+#include "broker/core/controller/config_lists.h"
 #include "broker/core/controller/config_request.h"
 #include "broker/core/controller/controller.h"
 #include "broker/core/controller/policy.h"
@@ -104,7 +105,8 @@ struct str controller_plain_value(int32_t type, struct str key, struct str value
         return str_is_any_case(value, "true")    ? STR("true")
                : str_is_any_case(value, "false") ? STR("false")
                                                  : value;
-    return option->type == OPTION_LIST && option->choices && value.size > 0
+    return option->type == OPTION_LIST && option->choices && value.size > 0 &&
+                   !config_list_has_gap(option, value)
                ? controller_edit_list("", arena_str(arena, value).data, true, arena)
                : value;
 }
@@ -156,6 +158,10 @@ static int16_t resolve_values(const struct controller *controller, const struct 
                 return KE_INVALID_CONFIG;
             }
             char number[NUMBER_TEXT];
+            while (change->value.size > 0 && change->value.data[change->value.size - 1] == ',')
+                change->value.size--; /* Here Kafka drops empty items at the end. */
+            if (change->operation == OP_APPEND && config_list_has_gap(option, change->value))
+                continue; /* check_values() rejects it. */
             change->value = controller_edit_list(
                 list_now(controller, asked->type, asked->name, option, number),
                 arena_str(arena, change->value).data, change->operation == OP_APPEND, arena);
@@ -365,6 +371,34 @@ static int16_t check_broker(const struct controller *controller, const struct al
     return error ? error : check_features(controller, asked, why);
 }
 
+static int64_t group_number_after(const struct controller *controller, const struct alteration *asked,
+                                  const char *key)
+{
+    struct str value = own_after(controller, RESOURCE_GROUP, asked->name, key, asked->changes, asked->count);
+    return value.size < 0 ? group_setting_int(&controller->settings, STR(""), key) : config_number(value);
+}
+
+/* Members would time out between two heartbeats. */
+static int16_t check_group_sessions(const struct controller *controller, const struct alteration *asked,
+                                    struct buf *why)
+{
+    static const char *const pairs[][2] = {{"consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"},
+                                           {"share.session.timeout.ms", "share.heartbeat.interval.ms"},
+                                           {"streams.session.timeout.ms", "streams.heartbeat.interval.ms"}};
+    for (size_t i = 0; i < countof(pairs); i++) {
+        const char *session = pairs[i][0], *heartbeat = pairs[i][1];
+        if (!sets_key(asked, session) && !sets_key(asked, heartbeat))
+            continue;
+
+        if (group_number_after(controller, asked, session) <=
+            group_number_after(controller, asked, heartbeat)) {
+            buf_printf(why, "%s must be greater than %s", session, heartbeat);
+            return KE_INVALID_CONFIG;
+        }
+    }
+    return KE_NONE;
+}
+
 static struct next_topic altered_topic(const struct controller *controller, const struct alteration *asked)
 {
     struct next_topic next = next_topic_of(controller, TOPIC_ALTER_CONFIGS, asked->name);
@@ -386,6 +420,8 @@ static int16_t check_other(const struct controller *controller, const struct alt
         error = check_name(asked->type, asked->name, why);
     if (!error)
         error = check_values(controller, asked, why);
+    if (!error && asked->type == RESOURCE_GROUP)
+        error = check_group_sessions(controller, asked, why);
     if (!error && asked->type == RESOURCE_TOPIC) {
         struct next_topic next = altered_topic(controller, asked);
         struct str message = STR("");
