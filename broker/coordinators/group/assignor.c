@@ -1,6 +1,8 @@
 /* assignor.c - see assignor.h. */
 #include "broker/coordinators/group/assignor.h"
 
+#include "common/map.h"
+
 #include <stdlib.h>
 
 static bool reads(const struct assign_member *member, struct uuid topic_id, int32_t *partitions)
@@ -35,12 +37,26 @@ static int by_topic(const void *a, const void *b)
                   sizeof(struct uuid));
 }
 
+static bool read_the_same(const struct assign_member *a, const struct assign_member *b)
+{
+    return a->topic_count == b->topic_count &&
+           (a->topic_count == 0 || memcmp(a->topics, b->topics, a->topic_count * sizeof a->topics[0]) == 0);
+}
+
+static bool all_read_the_same(const struct assign_member *members, size_t count)
+{
+    for (size_t m = 1; m < count; m++)
+        if (!read_the_same(&members[m], &members[0]))
+            return false;
+    return true;
+}
+
 /* All topics that anybody reads, sorted. */
 static struct assign_topic *all_topics(const struct assign_member *members, size_t count, size_t *topic_count)
 {
     VEC(struct assign_topic) all = {0};
     for (size_t m = 0; m < count; m++)
-        if (m == 0 || members[m].topics != members[m - 1].topics)
+        if (m == 0 || !read_the_same(&members[m], &members[m - 1]))
             for (size_t t = 0; t < members[m].topic_count; t++)
                 vec_push(&all, members[m].topics[t]);
     if (all.count)
@@ -55,7 +71,7 @@ static struct assign_topic *all_topics(const struct assign_member *members, size
 /* ---- uniform ---- */
 
 /* Takes away what a member does not read any more, and what two have. */
-static void clean(struct assign_member *members, size_t count, struct partition_set *taken)
+static void clean(struct assign_member *members, size_t count, struct map *taken)
 {
     for (size_t m = 0; m < count; m++) {
         struct partition_set kept = {0};
@@ -63,10 +79,10 @@ static void clean(struct assign_member *members, size_t count, struct partition_
             struct group_partition partition = members[m].target.list.items[i];
             int32_t partitions;
             if (!reads(&members[m], partition.topic_id, &partitions) || partition.index >= partitions ||
-                pset_has(taken, partition))
+                map_get(taken, &partition, PARTITION_KEY))
                 continue;
             vec_push(&kept.list, partition);
-            pset_add(taken, partition);
+            map_put(taken, &partition, PARTITION_KEY, taken);
         }
         pset_take(&members[m].target, &kept);
     }
@@ -102,15 +118,10 @@ static bool even_out(struct assign_member *members, size_t count)
 
 /* When all read the same, quotas say at once who gives up how much: the first members get what is left over.
  */
-static bool share_evenly(struct assign_member *members, size_t count, struct partition_set *taken,
-                         size_t total)
+static bool share_evenly(struct assign_member *members, size_t count, struct map *taken, size_t total)
 {
-    for (size_t m = 1; m < count; m++)
-        if (members[m].topic_count != members[0].topic_count ||
-            (members[m].topics != members[0].topics &&
-             memcmp(members[m].topics, members[0].topics,
-                    members[0].topic_count * sizeof members[0].topics[0]) != 0))
-            return false;
+    if (!all_read_the_same(members, count))
+        return false;
     size_t least = total / count, extra = total % count;
     for (size_t m = 0; m < count; m++) { /* Who has one more already keeps it, as long as there are some. */
         size_t has = members[m].target.list.count, quota = least;
@@ -119,15 +130,15 @@ static bool share_evenly(struct assign_member *members, size_t count, struct par
             extra--;
         }
         while (members[m].target.list.count > quota) {
-            pset_remove(taken, vec_last(&members[m].target.list));
+            map_remove(taken, &vec_last(&members[m].target.list), PARTITION_KEY);
             members[m].target.list.count--;
         }
     }
-    size_t m = 0;
+    size_t m = 0, other = 0;
     for (size_t t = 0; t < members[0].topic_count; t++)
         for (int32_t p = 0; p < members[0].topics[t].partitions; p++) {
             struct group_partition partition = partition_of(members[0].topics[t].id, p);
-            if (pset_has(taken, partition))
+            if (map_get(taken, &partition, PARTITION_KEY))
                 continue;
             while (m < count && members[m].target.list.count >= least)
                 m++;
@@ -135,18 +146,17 @@ static bool share_evenly(struct assign_member *members, size_t count, struct par
                 pset_add(&members[m].target, partition);
                 continue;
             }
-            for (size_t other = 0; other < count; other++)
-                if (members[other].target.list.count == least) {
-                    pset_add(&members[other].target, partition);
-                    break;
-                }
+            while (members[other].target.list.count !=
+                   least) /* Fewer are left over than there are members. */
+                other++;
+            pset_add(&members[other].target, partition);
         }
     return true;
 }
 
 void assign_uniform(struct assign_member *members, size_t count)
 {
-    struct partition_set taken = {0};
+    struct map taken = {0};
     size_t topic_count, total = 0;
     if (count == 0)
         return;
@@ -159,13 +169,13 @@ void assign_uniform(struct assign_member *members, size_t count)
         for (size_t t = 0; t < topic_count; t++)
             for (int32_t p = 0; p < topics[t].partitions; p++) {
                 struct group_partition partition = partition_of(topics[t].id, p);
-                if (!pset_has(&taken, partition))
+                if (!map_get(&taken, &partition, PARTITION_KEY))
                     pset_add(&least_loaded(members, count, partition.topic_id)->target, partition);
             }
         for (int round = 0; round < 16 && even_out(members, count); round++)
             continue;
     }
-    pset_free(&taken);
+    map_free(&taken);
     mem_free(topics);
 }
 
@@ -218,15 +228,55 @@ static size_t set_apart(struct assign_member *members, struct partition_set *bef
     return settled;
 }
 
+/*
+ * With more members than partitions, and the same topics for all, each partition gets as many members as the
+ * others, and one that had only it keeps it. At most as many members as there are partitions get nothing.
+ */
+static void share_by_seats(struct assign_member *members, const struct partition_set *before, size_t count)
+{
+    struct partition_set all = {0};
+    size_t total = 0;
+    for (size_t t = 0; t < members[0].topic_count; t++)
+        total += (size_t)members[0].topics[t].partitions;
+    if (total == 0 || total >= count || !all_read_the_same(members, count))
+        return;
+
+    for (size_t t = 0; t < members[0].topic_count; t++)
+        for (int32_t p = 0; p < members[0].topics[t].partitions; p++)
+            vec_push(&all.list, partition_of(members[0].topics[t].id, p));
+    size_t seats = (count - 1) / total, *seated = mem_zalloc(total * sizeof *seated);
+
+    for (size_t m = 0; m < count; m++) {
+        const struct group_partition *had =
+            before[m].list.count == 1 ? pset_find(&all, before[m].list.items[0]) : NULL;
+        if (had && seated[had - all.list.items] < seats) {
+            seated[had - all.list.items]++;
+            pset_add(&members[m].target, *had);
+        }
+    }
+
+    for (size_t i = 0, m = 0; i < total; i++)
+        for (; seated[i] < seats; seated[i]++) {
+            while (members[m].target.list.count > 0)
+                m++;
+            pset_add(&members[m].target, all.list.items[i]);
+        }
+    mem_free(seated);
+    pset_free(&all);
+}
+
 /* Whoever got nothing shares everything anew with the others like him, until all have something. */
 void assign_shared(struct assign_member *members, size_t count)
 {
-    struct partition_set *before = mem_zalloc((count + 1) * sizeof *before);
-    if (count > 0)
-        qsort(members, count, sizeof *members, by_name);
+    if (count == 0)
+        return;
+    struct partition_set *before = mem_zalloc(count * sizeof *before);
+    qsort(members, count, sizeof *members, by_name);
     for (size_t m = 0; m < count; m++)
         pset_take(&before[m], &members[m].target);
-    for (size_t from = 0, settled = 1; from < count && settled > 0; from += settled) {
+    share_by_seats(members, before, count);
+    for (size_t from = set_apart(members, before, count), settled = 1; from < count && settled > 0;
+         from += settled) {
         for (size_t m = from; m < count; m++)
             pset_copy(&members[m].target, &before[m]);
         assign_uniform(members + from, count - from);

@@ -327,10 +327,11 @@ void classic_join(struct groups *groups, struct request *request)
     struct group *group = error ? NULL : group_find(groups, body->group_id);
     if (!error && !group && !str_empty(body->member_id))
         error = KE_UNKNOWN_MEMBER_ID;
-    if (!error && group && (group->share || (group->streams && !group_is_empty(group))))
+    bool is_other_type = group && (group->share || (group->streams && !group_is_empty(group)));
+    if (is_other_type)
         error = KE_INCONSISTENT_GROUP_PROTOCOL;
     if (error) {
-        classic_refuse_join(request, error, body->member_id);
+        classic_refuse_join(request, error, is_other_type ? STR("") : body->member_id);
         return;
     }
     if (group && group->consumer && !group_is_empty(group)) {
@@ -501,6 +502,8 @@ int16_t classic_heartbeat(struct groups *groups, const struct heartbeat_request 
 
 int16_t classic_leave(struct group *group, const struct leaver *leaver)
 {
+    if (!group)
+        return KE_UNKNOWN_MEMBER_ID;
     if (group->consumer)
         return migrate_leave(group, leaver);
     struct classic_member *member = classic_find(group, leaver->member_id);

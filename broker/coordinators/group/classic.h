@@ -76,7 +76,7 @@ int16_t classic_heartbeat(struct groups *groups, const struct heartbeat_request 
 struct leaver {
     struct str member_id, instance_id, reason;
 };
-/* Afterwards classic_after_leave() must be called once. */
+/* `group` NULL: there is none. If a member has left, classic_after_leave() must be called once. */
 int16_t classic_leave(struct group *group, const struct leaver *leaver);
 void classic_after_leave(struct group *group);
 void classic_leave_all(struct group *group, int16_t error); /* The group goes on in another form. */

@@ -334,8 +334,8 @@ void classic_add_topics(const struct group *group, struct read_topics *topics)
         return;
     for (size_t at = 0; map_next(&group->classic.members, &at, &member);) {
         struct bytes metadata = classic_metadata(group, member);
-        if (metadata.size <= 0 ||
-            (metadata.size == last.size && memcmp(metadata.data, last.data, (size_t)last.size) == 0))
+        if (member->pending || (last.size > 0 && metadata.size == last.size &&
+                                memcmp(metadata.data, last.data, (size_t)last.size) == 0))
             continue; /* As a rule all say the same. */
         struct arena arena = {.limit = 64 * 1024 + (size_t)metadata.size * 16};
         const struct consumer_protocol_subscription *subscription =

@@ -499,7 +499,7 @@ bool consumer_make(struct group *group)
     classic_free(group);
     classic_init(group);
     struct consumer *consumer = consumer_new(group);
-    consumer->epoch = consumer->target_epoch = epoch;
+    consumer->epoch = consumer->target_epoch = epoch > EPOCH_NEW_GROUP ? epoch : EPOCH_NEW_GROUP;
     return true;
 }
 

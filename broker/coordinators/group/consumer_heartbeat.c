@@ -30,14 +30,14 @@ static struct refusal check(const struct request *request, const struct config *
     const beat *body = request->body;
     bool joins = body->member_epoch == EPOCH_JOIN;
     /* Since version 1 a member names itself. */
-    if (str_empty(body->member_id) &&
+    if (id_is_blank(body->member_id) &&
         (request->version >= 1 || body->member_epoch > 0 || body->member_epoch == EPOCH_LEAVE))
         return (struct refusal){KE_INVALID_REQUEST, "MemberId can't be empty."};
-    if (str_empty(body->group_id))
+    if (id_is_blank(body->group_id))
         return (struct refusal){KE_INVALID_REQUEST, "GroupId can't be empty."};
-    if (body->instance_id.size == 0)
+    if (id_is_blank(body->instance_id))
         return (struct refusal){KE_INVALID_REQUEST, "InstanceId can't be empty."};
-    if (body->rack_id.size == 0)
+    if (id_is_blank(body->rack_id))
         return (struct refusal){KE_INVALID_REQUEST, "RackId can't be empty."};
     if (body->member_epoch < EPOCH_LEAVE_STATIC)
         return (struct refusal){KE_INVALID_REQUEST, "MemberEpoch is invalid."};
@@ -198,9 +198,9 @@ static bool is_full(const struct group *group, const beat *body)
     int64_t max = config_int(coordinators_of(group->groups)->settings->config, "group.consumer.max.size");
     const struct map *instances = group->consumer ? &group->consumer->instances : &group->classic.instances;
     if (body->instance_id.size >= 0 && map_get_str(instances, body->instance_id))
-        return false; /* It takes the place of one that is in. */
-    if (!group->consumer)
-        return classic_size(group) >= max;
+        return false;     /* It takes the place of one that is in. */
+    if (!group->consumer) /* A larger one cannot change over at all. */
+        return classic_size(group) == max;
     return consumer_is_full(group) && !consumer_find(group, body->member_id);
 }
 
@@ -315,10 +315,6 @@ static bool goes_on(const struct groups *groups, struct request *request)
     return true;
 }
 
-/*
- * A member whose group is gone, or a classic one again, is no member any more, and a client that hears so
- * joins anew. GROUP_ID_NOT_FOUND, which Kafka says here, ends the client's process.
- */
 static struct refusal not_found(const struct groups *groups, const beat *body)
 {
     const struct group *group = group_find(groups, body->group_id);
@@ -327,7 +323,8 @@ static struct refusal not_found(const struct groups *groups, const beat *body)
         return (struct refusal){
             KE_FENCED_INSTANCE_ID,
             "The static member was fenced by another member with the same group.instance.id."};
-    return (struct refusal){body->member_epoch > 0 ? KE_UNKNOWN_MEMBER_ID : KE_GROUP_ID_NOT_FOUND,
+    bool is_other_type = group && (group->share || group->streams);
+    return (struct refusal){is_other_type ? KE_GROUP_ID_NOT_FOUND : group_gone_error(body->member_epoch),
                             "The group does not exist or is not a consumer group."};
 }
 

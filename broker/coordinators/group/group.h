@@ -19,6 +19,7 @@
 #define BROKER_GROUP_GROUP_H
 
 #include "broker/coordinators/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/topic_index.h"
 #include "broker/coordinators/group/classic.h"
 #include "broker/coordinators/group/consumer.h"
 #include "broker/coordinators/group/room.h"
@@ -29,9 +30,11 @@
 struct groups {
     struct shard *shard;
     struct map by_id;
-    struct map txns;         /* Producer id -> struct txn_offsets: its open transaction. */
-    struct map mirror_marks; /* See mirror_marks.h. */
-    int64_t replay_ms;       /* When the record that is being replayed was written, since 1970. */
+    struct map txns; /* Producer id -> struct txn_offsets: its open transaction. */
+    struct topic_index offsets_by_name, offsets_by_id; /* Committed ones: struct group_offset. */
+    struct topic_index share_topics;                   /* struct indexed_topic, by id. */
+    struct map mirror_marks;                           /* See mirror_marks.h. */
+    int64_t replay_ms; /* When the record that is being replayed was written, since 1970. */
     struct timer regular;
     struct map misplaced; /* These two are for renamed_offsets.h. */
     struct timer renaming;
@@ -52,6 +55,8 @@ struct group_offset {
     char *metadata;
     int64_t commit_ms, expire_ms; /* Since 1970; the latter -1: by offsets.retention.minutes. */
     int64_t record;               /* Where it stands in __consumer_offsets: the later one counts. */
+    struct group *group;          /* NULL while it is pending. Then it is in neither index. */
+    struct list by_name, by_id;
 };
 
 enum { REASONS_KEPT = 16, REASON_TEXT = 160 };
@@ -93,11 +98,28 @@ static inline int64_t group_now(const struct group *group)
     return env_now(coordinators_of(group->groups)->env);
 }
 
+/* The heartbeats of consumer, share and streams groups take an id of only blanks for an empty one. */
+static inline bool id_is_blank(struct str id)
+{
+    return id.size >= 0 && str_trim(id).size <= 0;
+}
+
+/*
+ * The error for a heartbeat with this epoch to a group that is gone, or that is a classic one which the
+ * member could take over. Kafka always says GROUP_ID_NOT_FOUND, which ends a client that only had to join
+ * again.
+ */
+static inline int16_t group_gone_error(int32_t member_epoch)
+{
+    return member_epoch > EPOCH_JOIN ? KE_UNKNOWN_MEMBER_ID : KE_GROUP_ID_NOT_FOUND;
+}
+
 struct group *group_find(const struct groups *groups, struct str id); /* NULL: none. */
 bool group_has_room(const struct groups *groups,
                     struct str id); /* For one more without members: see room.h. */
+enum { EPOCH_NEW_GROUP = 1 };       /* Of one that is not classic. Its first member raises it. */
 struct group *group_make(struct groups *groups, struct str id);
-/* Frees a group of which nothing is left, and ends its records. Its next epoch would be 1 again. */
+/* Frees a group of which nothing is left, and ends its records. Its epochs would start again. */
 void group_drop_if_unused(struct group *group);
 void group_drop_if_new(struct group *group); /* The same for one that has not had an epoch. */
 int32_t group_epoch(const struct group *group);
@@ -160,6 +182,10 @@ const struct group_offset *group_committed(const struct group *group, struct str
 /* Will the end of a transaction change it? A null topic: or any other. */
 bool group_is_unstable(const struct group *group, struct str topic, int32_t partition);
 void group_forget_offset(struct group *group, struct str topic, int32_t partition);
+typedef VEC(struct group_offset *) offset_list;
+/* Replaces `found` by the committed offsets of all groups that have the topic's id or its name, each once. */
+void offsets_of_topic(const struct groups *groups, const struct topic *topic, offset_list *found);
+void offset_set_topic_id(struct group_offset *offset, struct uuid topic_id);
 void group_expire_offsets(struct group *group, int64_t wall_ms);
 void group_free_offsets(struct group *group);
 

@@ -136,6 +136,7 @@ static size_t check_streams(const struct group *group)
     const struct streams_member *member, *other;
     size_t bytes = streams->counted + streams->description.counted;
 
+    task_holders_check(streams);
     verify(streams->target_epoch <= streams->epoch);
     verify(implies(streams->members.count > 0, streams_topology(streams) != NULL));
     for (size_t at = 0; map_next(&streams->members, &at, &member);) {
@@ -157,6 +158,14 @@ static size_t check_streams(const struct group *group)
 
 /* ---- share groups ---- */
 
+static void check_indexed(const struct share_group *share, struct uuid topic_id)
+{
+    size_t index = 0;
+    while (index < share->topics.count && !uuid_eq(share->topics.items[index].id, topic_id))
+        index++;
+    verify(index < share->topics.count);
+}
+
 static size_t check_share(const struct group *group)
 {
     const struct share_group *share = group->share;
@@ -166,6 +175,10 @@ static size_t check_share(const struct group *group)
     verify(share->target_epoch <= share->epoch);
     check_sorted(&share->ready);
     verify(are_disjoint(&share->ready, &share->beginning));
+    for (size_t i = 0; i < share->ready.list.count; i++)
+        check_indexed(share, share->ready.list.items[i].topic_id);
+    for (size_t i = 0; i < share->beginning.list.count; i++)
+        check_indexed(share, share->beginning.list.items[i].topic_id);
     verify(implies(share->busy != NULL, !list_empty(&share->rounds)));
     list_each(&share->rounds, link)
         verify(timer_is_set(&container_of(link, struct share_round, link)->timer));
@@ -197,6 +210,7 @@ static size_t check_group(const struct group *group)
     /* A visible offset is outside any open transaction, and a response with it waits for its record. */
     for (size_t at = 0; map_next(&group->offsets, &at, &offset);) {
         verify(!offset->pending);
+        verify(offset->group == group && offset->by_name.next && offset->by_id.next);
         verify(offset->record < group->groups->shard->last_offset || group->groups->shard->lost);
     }
 

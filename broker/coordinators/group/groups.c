@@ -243,26 +243,41 @@ static void look_after(struct timer *timer)
     set_regular(groups);
 }
 
+static void forget_topic(struct groups *groups, const struct topic *topic, const struct former_topics *gone)
+{
+    offset_list offsets = {0};
+    topic_links links = {0};
+
+    offsets_of_topic(groups, topic, &offsets);
+    for (size_t i = 0; i < offsets.count; i++) {
+        const struct group_offset *offset = offsets.items[i];
+        if (offset_is_of_gone_topic(offset->group, offset, gone))
+            group_forget_offset(offset->group, str_of(offset->topic), offset->partition);
+        if (coordinator_batch_is_full(groups->shard))
+            coordinator_write(groups->shard);
+    }
+    vec_free(&offsets);
+
+    topic_index_find(&groups->share_topics, topic_index_key(&topic->id), &links);
+    for (size_t i = 0; i < links.count; i++) {
+        share_group_topics_gone(container_of(links.items[i], struct indexed_topic, link)->group, gone);
+        if (coordinator_batch_is_full(groups->shard))
+            coordinator_write(groups->shard);
+    }
+    vec_free(&links);
+}
+
 void groups_topics_gone(struct coordinators *coordinators, const struct former_topics *gone)
 {
     struct shard *shard;
+    const struct topic *topic;
     for (size_t at = 0; map_next(&coordinators->shards[COORDINATOR_GROUP], &at, &shard);) {
-        struct groups *groups = shard->state;
-        struct group *group;
         mark_if(shard->loading || !coordinator_writable(shard), "groups,topic-deletion",
                 "a coordinator cannot remove a deleted topic's offsets");
         if (shard->loading || !coordinator_writable(shard))
             continue; /* They expire in their time. */
-        for (size_t g = 0; map_next(&groups->by_id, &g, &group);) {
-            struct group_offset *offset;
-            for (size_t o = 0; map_next(&group->offsets, &o, &offset);)
-                if (offset_is_of_gone_topic(group, offset, gone))
-                    group_forget_offset(group, str_of(offset->topic), offset->partition);
-            if (group->share)
-                share_group_topics_gone(group, gone);
-            if (coordinator_batch_is_full(shard))
-                coordinator_write(shard);
-        }
+        for (size_t next = 0; map_next(&gone->by_id, &next, &topic);)
+            forget_topic(shard->state, topic, gone);
         coordinator_write(shard);
     }
 }
@@ -287,6 +302,9 @@ static void destroy(struct shard *shard, void *state)
     for (size_t at = 0; map_next(&groups->by_id, &at, &group);)
         free_group(group);
     map_free(&groups->by_id);
+    topic_index_free(&groups->offsets_by_name);
+    topic_index_free(&groups->offsets_by_id);
+    topic_index_free(&groups->share_topics);
     offsets_free_txns(groups);
     mirror_marks_free(groups);
     renamed_offsets_free(groups);

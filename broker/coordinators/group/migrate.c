@@ -10,11 +10,19 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/coordinators/group/consumer_protocol.h"
 
+static const struct config *config_of(const struct group *group)
+{
+    return coordinators_of(group->groups)->settings->config;
+}
+
+static bool policy_is(const struct group *group, const char *policy)
+{
+    return strcasecmp(config_text(config_of(group), "group.consumer.migration.policy"), policy) == 0;
+}
+
 static bool allows(const struct group *group, const char *direction)
 {
-    const char *policy =
-        config_text(coordinators_of(group->groups)->settings->config, "group.consumer.migration.policy");
-    return strcasecmp(policy, "bidirectional") == 0 || strcasecmp(policy, direction) == 0;
+    return policy_is(group, "bidirectional") || policy_is(group, direction);
 }
 
 /* ---- names and ids: the classic protocol speaks of the former ---- */
@@ -126,7 +134,7 @@ bool migrate_forward(struct group *group)
     struct consumer_member *moved;
     bool good =
         allows(group, "upgrade") && classic->protocol_type && strcmp(classic->protocol_type, "consumer") == 0;
-    if (!good)
+    if (!good || classic_size(group) > config_int(config_of(group), "group.consumer.max.size"))
         return false;
     consumer_new(group);
     for (size_t at = 0; good && map_next(&classic->members, &at, &member);)
@@ -173,6 +181,8 @@ void migrate_back_if_due(struct group *group)
     struct consumer_member *member;
     struct arena arena = {0};
     if (!group->consumer || group->consumer->members.count == 0 || !allows(group, "downgrade"))
+        return;
+    if ((int64_t)group->consumer->members.count > config_int(config_of(group), "group.max.size"))
         return;
     for (size_t at = 0; map_next(&group->consumer->members, &at, &member);)
         if (!member->classic_session_ms)
@@ -282,6 +292,8 @@ static int16_t find_joiner(const struct group *group, const struct request *requ
         return KE_MEMBER_ID_REQUIRED;
     if (same && same != *member) /* It is in the group, but not as this instance. */
         return KE_UNKNOWN_MEMBER_ID;
+    if (is_static && named && !*member) /* Only a dynamic member is given its id before it joins. */
+        return KE_UNKNOWN_MEMBER_ID;
     if (*member && *member != same && named)
         return KE_FENCED_INSTANCE_ID;
     return *member || !consumer_is_full(group) ? KE_NONE : KE_GROUP_MAX_SIZE_REACHED;
@@ -310,7 +322,8 @@ void migrate_join(struct group *group, struct request *request)
         body->protocols.count > 0
             ? consumer_subscription_read(body->protocols.items[0].metadata, &request->arena)
             : NULL;
-    if (!str_is(body->protocol_type, "consumer") || !subscription || !is_understood(group, body)) {
+    if (policy_is(group, "disabled") || !str_is(body->protocol_type, "consumer") || !subscription ||
+        !is_understood(group, body)) {
         classic_refuse_join(request, KE_INCONSISTENT_GROUP_PROTOCOL, body->member_id);
         return;
     }
@@ -362,6 +375,13 @@ static bool is_behind(const struct consumer_member *member)
     return member->epoch < (timer_is_set(&consumer->delay) ? consumer->target_epoch : consumer->epoch);
 }
 
+/* Does it name the protocol of the member's JoinGroup response? Old versions name none. */
+static bool names_its_protocol(const struct consumer_member *member, const struct sync_group_request *body)
+{
+    return (body->protocol_type.size < 0 || str_is(body->protocol_type, "consumer")) &&
+           (body->protocol_name.size < 0 || str_is(body->protocol_name, member->protocols.items[0].name));
+}
+
 void migrate_sync(struct group *group, struct request *request)
 {
     const struct sync_group_request *body = request->body;
@@ -370,6 +390,8 @@ void migrate_sync(struct group *group, struct request *request)
     response->error_code = find_speaker(group, body->member_id, body->group_instance_id, &member);
     if (!response->error_code && body->generation_id != member->epoch)
         response->error_code = KE_ILLEGAL_GENERATION;
+    else if (!response->error_code && !names_its_protocol(member, body))
+        response->error_code = KE_INCONSISTENT_GROUP_PROTOCOL;
     else if (!response->error_code && is_behind(member) && member->state != MEMBER_REVOKING)
         response->error_code = KE_REBALANCE_IN_PROGRESS;
     if (response->error_code) {

@@ -23,10 +23,14 @@ static void count(const struct groups *groups, const struct group_offset *offset
         sign * (int64_t)(sizeof *offset + EXTRA + 2 * strlen(offset->topic) + strlen(offset->metadata));
 }
 
-static void free_offset(const struct groups *groups, struct group_offset *offset)
+static void free_offset(struct groups *groups, struct group_offset *offset)
 {
     if (!offset)
         return;
+    if (offset->group) {
+        topic_index_remove(&groups->offsets_by_name, str_of(offset->topic), &offset->by_name);
+        topic_index_remove(&groups->offsets_by_id, topic_index_key(&offset->topic_id), &offset->by_id);
+    }
     count(groups, offset, -1);
     mem_free(offset->topic);
     mem_free(offset->metadata);
@@ -44,8 +48,55 @@ const struct group_offset *group_committed(const struct group *group, struct str
     return offset && !other ? offset : renamed_offsets_find(group, topic, partition).committed;
 }
 
+void offset_set_topic_id(struct group_offset *offset, struct uuid topic_id)
+{
+    struct topic_index *index = offset->group ? &offset->group->groups->offsets_by_id : NULL;
+    if (uuid_eq(offset->topic_id, topic_id))
+        return;
+
+    if (index)
+        topic_index_remove(index, topic_index_key(&offset->topic_id), &offset->by_id);
+    offset->topic_id = topic_id;
+    if (index)
+        topic_index_add(index, topic_index_key(&offset->topic_id), &offset->by_id);
+}
+
+void offsets_of_topic(const struct groups *groups, const struct topic *topic, offset_list *found)
+{
+    topic_links links = {0};
+    found->count = 0;
+
+    topic_index_find(&groups->offsets_by_id, topic_index_key(&topic->id), &links);
+    for (size_t i = 0; i < links.count; i++)
+        vec_push(found, container_of(links.items[i], struct group_offset, by_id));
+
+    topic_index_find(&groups->offsets_by_name, str_of(topic->name), &links);
+    for (size_t i = 0; i < links.count; i++) {
+        struct group_offset *offset = container_of(links.items[i], struct group_offset, by_name);
+        if (!uuid_eq(offset->topic_id, topic->id))
+            vec_push(found, offset);
+    }
+    vec_free(&links);
+}
+
+/* `kept` stays where it is in the map and the indexes. */
+static void overwrite(const struct groups *groups, struct group_offset *kept,
+                      const struct group_offset *offset)
+{
+    offset_set_topic_id(kept, offset->topic_id);
+    count(groups, kept, -1);
+    mem_free(kept->topic);
+    mem_free(kept->metadata);
+
+    struct group_offset next = *offset;
+    next.by_name = kept->by_name;
+    next.by_id = kept->by_id;
+    *kept = next;
+    count(groups, kept, 1);
+}
+
 /* Keeps the later one. Takes over what `offset` points to. */
-static void keep(const struct groups *groups, struct map *offsets, struct group_offset *offset)
+static void keep(struct groups *groups, struct map *offsets, struct group_offset *offset)
 {
     uint8_t key[PARTITION_KEY_MAX];
     size_t size = partition_key(str_of(offset->topic), offset->partition, key);
@@ -55,9 +106,24 @@ static void keep(const struct groups *groups, struct map *offsets, struct group_
         mem_free(offset->metadata);
         return;
     }
+    if (before) {
+        overwrite(groups, before, offset);
+        return;
+    }
+
     struct group_offset *kept = mem_copy(offset, sizeof *offset);
     count(groups, kept, 1);
-    free_offset(groups, map_put(offsets, key, size, kept));
+    map_put(offsets, key, size, kept);
+    if (kept->group) {
+        topic_index_add(&groups->offsets_by_name, str_of(kept->topic), &kept->by_name);
+        topic_index_add(&groups->offsets_by_id, topic_index_key(&kept->topic_id), &kept->by_id);
+    }
+}
+
+static void keep_committed(struct group *group, struct group_offset *offset)
+{
+    offset->group = group;
+    keep(group->groups, &group->offsets, offset);
 }
 
 /* A transaction without offsets for a group neither keeps that group, nor creates it when it commits. */
@@ -133,7 +199,7 @@ void offsets_on_marker(struct groups *groups, int64_t producer_id, bool commit)
                     offset->record = groups->shard->last_offset - 1;
                 if (has_bug(BUG_LOAD_REORDERS) && groups->shard->loading)
                     offset->record = groups->shard->next_offset;
-                keep(groups, &group->offsets, offset);
+                keep_committed(group, offset);
                 mem_free(offset);
             } else {
                 free_offset(groups, offset);
@@ -189,6 +255,18 @@ const struct map *pending_offsets_next(const struct group *group, size_t *at)
     return offsets;
 }
 
+void pending_offsets_list_groups(const struct groups *groups, struct map *found)
+{
+    const struct txn_offsets *txn;
+    const struct map *offsets;
+    struct str id;
+
+    for (size_t at = 0; map_next(&groups->txns, &at, &txn);)
+        for (size_t next = 0; map_next_key(&txn->groups, &next, &id, &offsets);)
+            if (group_find(groups, id))
+                map_put_str(found, id, group_find(groups, id));
+}
+
 bool group_is_unstable(const struct group *group, struct str topic, int32_t partition)
 {
     uint8_t key[PARTITION_KEY_MAX];
@@ -211,19 +289,21 @@ int16_t group_check_commit(struct group *group, const struct commit_right *right
         return KE_NONE;
     if (group->share) /* How far it is stands in its ledgers. */
         return KE_GROUP_ID_NOT_FOUND;
+    bool named = right->generation >= 0 || !str_empty(right->member_id) || right->instance_id.size >= 0;
     if ((group->consumer || group->streams) && right->generation < 0 &&
-        (group_is_empty(group) || (right->txn && str_empty(right->member_id))))
+        (group_is_empty(group) || (right->txn && !named)))
         return KE_NONE;
-    if (group->streams)
-        return right->old && !right->txn ? KE_UNSUPPORTED_VERSION
-                                         : streams_check_member(group, right->member_id, right->generation);
+    if (group->streams) {
+        if (streams_find(group, right->member_id) && right->old && !right->txn)
+            return KE_UNSUPPORTED_VERSION;
+        return streams_check_member(group, right->member_id, right->generation);
+    }
     if (group->consumer) {
         const struct consumer_member *member = consumer_find(group, right->member_id);
         if (member && !member->classic_session_ms && right->old && !right->txn)
             return KE_UNSUPPORTED_VERSION;
         return consumer_check_member(group, right->member_id, right->generation);
     }
-    bool named = right->generation >= 0 || !str_empty(right->member_id) || right->instance_id.size >= 0;
     if (right->generation < 0 && classic->state == CLASSIC_EMPTY)
         return KE_NONE; /* Whoever keeps offsets here without being a member. */
     if (!named)         /* Older transactional producers cannot name the member for which they commit. */
@@ -271,7 +351,7 @@ void group_copy_offset(struct group *group, const struct group_offset *offset, s
     copy.expire_ms = -1; /* The record has to have the topic's id. */
 
     put_offset(group, &copy);
-    keep(group->groups, &group->offsets, &copy);
+    keep_committed(group, &copy);
 }
 
 void group_commit(struct group *group, const struct commit *commit)
@@ -292,7 +372,7 @@ void group_commit(struct group *group, const struct commit *commit)
     if (commit->producer_id >= 0 && !has_bug(BUG_OFFSETS_AT_ONCE))
         keep_for_txn(groups, commit->producer_id, str_of(group->id), &offset);
     else
-        keep(groups, &group->offsets, &offset);
+        keep_committed(group, &offset);
 }
 
 void group_forget_offset(struct group *group, struct str topic, int32_t partition)
@@ -377,5 +457,5 @@ void offsets_replay(struct groups *groups, const struct offset_commit_key *key,
     if (batch->attributes & BATCH_TRANSACTIONAL)
         keep_for_txn(groups, batch->producer_id, str_of(group->id), &offset);
     else
-        keep(groups, &group->offsets, &offset);
+        keep_committed(group, &offset);
 }

@@ -39,6 +39,23 @@ bool pset_has(const struct partition_set *set, struct group_partition partition)
     return pset_find(set, partition) != NULL;
 }
 
+int32_t pset_count_leading(const struct partition_set *set, struct uuid topic_id)
+{
+    struct group_partition partition = partition_of(topic_id, 0);
+    size_t first = place_of(set, &partition), low = 0, high = set->list.count - first;
+
+    /* Up to the first gap, and only so far, a partition's index is its distance from the first one. */
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        partition.index = (int32_t)middle;
+        if (is_at(set, first + middle, &partition))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return (int32_t)low;
+}
+
 void pset_add(struct partition_set *set, struct group_partition partition)
 {
     size_t place = place_of(set, &partition);

@@ -50,6 +50,8 @@ int partition_order(const struct group_partition *a, const struct group_partitio
 bool pset_has(const struct partition_set *set, struct group_partition partition);
 /* As it stands there; NULL: it does not. */
 const struct group_partition *pset_find(const struct partition_set *set, struct group_partition partition);
+/* How many partitions of the topic it has from the first on, without a gap. */
+int32_t pset_count_leading(const struct partition_set *set, struct uuid topic_id);
 void pset_add(struct partition_set *set, struct group_partition partition);
 void pset_sort(struct partition_set *set); /* For who has put many into the list, in any order. */
 void pset_remove(struct partition_set *set, struct group_partition partition);

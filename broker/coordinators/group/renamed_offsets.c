@@ -50,7 +50,7 @@ static void note_offset(struct group *group, struct group_offset *offset, const 
                                     ? map_get_str(&before->by_name, str_of(offset->topic))
                                     : NULL;
     if (named)
-        offset->topic_id = named->id;
+        offset_set_topic_id(offset, named->id);
     if ((before && !former_topics_have(before, offset->topic_id)) || !renamed_topic(group->groups, offset))
         return;
 
@@ -63,16 +63,43 @@ static void note_offset(struct group *group, struct group_offset *offset, const 
 }
 
 /* Of the topics that were `before`, or of all topics if that is NULL. */
-static void note_group(struct group *group, const struct former_topics *before)
+static void note_pending(struct group *group, const struct former_topics *before)
 {
     struct group_offset *offset;
     const struct map *pending;
 
-    for (size_t at = 0; map_next(&group->offsets, &at, (void *)&offset);)
-        note_offset(group, offset, before);
     for (size_t txn = 0; (pending = pending_offsets_next(group, &txn));)
         for (size_t at = 0; map_next(pending, &at, (void *)&offset);)
             note_offset(group, offset, before);
+}
+
+static void note_group(struct group *group)
+{
+    struct group_offset *offset;
+
+    for (size_t at = 0; map_next(&group->offsets, &at, (void *)&offset);)
+        note_offset(group, offset, NULL);
+    note_pending(group, NULL);
+}
+
+static void note_topics(struct groups *groups, const struct former_topics *before)
+{
+    const struct topic *topic;
+    struct group *group;
+    offset_list offsets = {0};
+    struct map in_txn = {0};
+
+    for (size_t at = 0; map_next(&before->by_id, &at, (void *)&topic);) {
+        offsets_of_topic(groups, topic, &offsets);
+        for (size_t i = 0; i < offsets.count; i++)
+            note_offset(offsets.items[i]->group, offsets.items[i], before);
+    }
+    vec_free(&offsets);
+
+    pending_offsets_list_groups(groups, &in_txn);
+    for (size_t at = 0; map_next(&in_txn, &at, (void *)&group);)
+        note_pending(group, before);
+    map_free(&in_txn);
 }
 
 /* ---- moving ---- */
@@ -146,7 +173,7 @@ void renamed_offsets_move(struct group *group)
     coordinator_write(groups->shard);
 
     forget_names(groups, str_of(group->id));
-    note_group(group, NULL);
+    note_group(group);
 }
 
 static void move_all(struct timer *timer)
@@ -174,13 +201,9 @@ static void move_all(struct timer *timer)
         timer_set(coordinators->timers, timer, env_now(coordinators->env) + RETRY_MS);
 }
 
-static void review(struct groups *groups, const struct former_topics *before)
+static void move_soon(struct groups *groups)
 {
     struct coordinators *coordinators = coordinators_of(groups);
-    struct group *group;
-
-    for (size_t at = 0; map_next(&groups->by_id, &at, (void *)&group);)
-        note_group(group, before);
 
     groups->renaming.fire = move_all;
     if (groups->misplaced.count > 0)
@@ -192,13 +215,19 @@ void groups_topics_renamed(struct coordinators *coordinators, const struct forme
     struct shard *shard;
 
     for (size_t at = 0; map_next(&coordinators->shards[COORDINATOR_GROUP], &at, (void *)&shard);)
-        if (!shard->loading)
-            review(shard->state, before);
+        if (!shard->loading) {
+            note_topics(shard->state, before);
+            move_soon(shard->state);
+        }
 }
 
 void renamed_offsets_loaded(struct groups *groups)
 {
-    review(groups, NULL);
+    struct group *group;
+
+    for (size_t at = 0; map_next(&groups->by_id, &at, (void *)&group);)
+        note_group(group);
+    move_soon(groups);
     mark_if(groups->misplaced.count > 0, "undelete",
             "a new coordinator finds the offsets of a renamed topic");
 }

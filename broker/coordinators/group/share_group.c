@@ -90,13 +90,35 @@ void share_member_advance(struct share_member *member)
 
 /* ---- targets ---- */
 
-/* Of a topic, so many partitions from the first on have a ledger. */
-static int32_t count_ready(const struct share_group *share, struct uuid topic_id, int32_t partitions)
+/* Its topics, with the partitions from the first on that have a ledger. false: others have none yet. */
+static bool resolve(struct share_member *member)
 {
-    int32_t ready = 0;
-    while (ready < partitions && pset_has(&share->ready, partition_of(topic_id, ready)))
-        ready++;
-    return ready;
+    const struct group *group = member->group;
+    size_t kept = 0;
+    bool is_complete = true;
+
+    names_resolve(&member->names, coordinators_of(group->groups)->settings->image, &member->topics);
+    for (size_t i = 0; i < member->topics.count; i++) {
+        struct assign_topic topic = member->topics.items[i];
+        int32_t ready = pset_count_leading(&group->share->ready, topic.id);
+        if (ready < topic.partitions) {
+            topic.partitions = ready;
+            is_complete = false;
+        }
+        if (topic.partitions > 0)
+            member->topics.items[kept++] = topic;
+    }
+    member->topics.count = kept;
+    return is_complete;
+}
+
+void share_member_subscribed(struct share_member *member)
+{
+    struct share_group *share = member->group->share;
+
+    /* The end of the round that is under way looks at all members anyway. */
+    if (!resolve(member) && !share->busy)
+        share->resolved = false;
 }
 
 /* true: somebody's topics are others than before. */
@@ -112,16 +134,9 @@ static bool resolve_all(struct group *group)
     share->topics_version = image->topics_version;
     for (size_t at = 0; map_next(&share->members, &at, &member);) {
         topic_list before = member->topics;
-        size_t kept = 0;
         member->topics = (topic_list){0};
-        names_resolve(&member->names, image, &member->topics);
-        for (size_t i = 0; i < member->topics.count; i++) {
-            struct assign_topic topic = member->topics.items[i];
-            topic.partitions = count_ready(share, topic.id, topic.partitions);
-            if (topic.partitions > 0)
-                member->topics.items[kept++] = topic;
-        }
-        member->topics.count = kept;
+        resolve(member);
+        size_t kept = member->topics.count;
         changed |= kept != before.count ||
                    (kept && memcmp(before.items, member->topics.items, kept * sizeof before.items[0]) != 0);
         vec_free(&before);
@@ -212,6 +227,7 @@ void share_group_free(struct group *group)
     pset_free(&share->beginning);
     pset_free(&share->firsts);
     vec_free(&share->ending);
+    share_group_index_topics(group);
     mem_free(share);
     group->share = NULL;
 }

@@ -33,6 +33,12 @@ struct share_member {
     size_t counted; /* See room.h. */
 };
 
+struct indexed_topic { /* One that the group has ledgers of, in groups->share_topics. */
+    struct list link;
+    struct group *group;
+    struct uuid id;
+};
+
 struct share_group {
     struct group *group;
     struct map members; /* Id -> struct share_member */
@@ -47,7 +53,8 @@ struct share_group {
     struct partition_set
         firsts;              /* Of those, what its topic had when the group began to read it. In no record. */
     VEC(struct uuid) ending; /* Topics that lose theirs. */
-    struct list rounds;      /* Letters about them that are under way, */
+    VEC(struct indexed_topic) topics; /* Of `ready`, `beginning` and `ending`, as they were last written. */
+    struct list rounds;               /* Letters about them that are under way, */
     struct share_round *busy; /* and among them those that change something: one such errand at a time. */
     struct list callers;      /* Heartbeats that wait for ledgers. */
 };
@@ -68,6 +75,7 @@ struct share_member *share_member_add(struct group *group, struct str id);
 void share_member_forget(struct share_member *member);
 void share_member_count(struct share_member *member); /* What it says is something else now. */
 void share_member_remove(struct share_member *member, const char *why); /* With its records. */
+void share_member_subscribed(struct share_member *member);              /* To other names than before. */
 void share_member_heard(struct share_member *member);
 /* Raises the group's epoch if `changed` or if topics have changed, and makes a new target if it is due. */
 void share_group_retarget(struct group *group, bool changed);
@@ -77,6 +85,7 @@ void share_member_advance(struct share_member *member);
 /* ---- share_ledgers.c ---- */
 /* Begins ledgers for what members read and has none. true: they are not there yet. */
 bool share_group_begin_ledgers(struct group *group);
+void share_group_index_topics(struct group *group); /* Brings `topics` up to date. */
 void share_group_topics_gone(struct group *group, const struct former_topics *gone);
 
 /*

@@ -19,11 +19,11 @@ static void refuse(struct request *request, int16_t error, const char *why)
 
 static const char *find_fault(const beat *body)
 {
-    if (str_empty(body->member_id))
+    if (id_is_blank(body->member_id))
         return "MemberId can't be empty.";
-    if (str_empty(body->group_id))
+    if (id_is_blank(body->group_id))
         return "GroupId can't be empty.";
-    if (body->rack_id.size == 0)
+    if (id_is_blank(body->rack_id))
         return "RackId can't be empty.";
     if (body->member_epoch == EPOCH_JOIN && body->subscribed_topic_names.count <= 0)
         return "SubscribedTopicNames must be set in first request.";
@@ -126,7 +126,7 @@ static void stay(struct group *group, struct share_member *member, struct reques
         share_put_member(member);
     }
     if (changed) {
-        group->share->resolved = false;
+        share_member_subscribed(member);
         group_note_rebalance(group, "%s member=%s client=%s",
                              is_new ? "a member joined" : "a member changed its subscription", member->id,
                              member->client_id);
@@ -211,7 +211,7 @@ void share_heartbeat(struct groups *groups, struct request *request)
         refuse(request, KE_COORDINATOR_NOT_AVAILABLE,
                "The group's __consumer_offsets partition has too few in-sync replicas.");
     else if (group ? !group->share : !joins)
-        refuse(request, group || joins ? KE_GROUP_ID_NOT_FOUND : KE_UNKNOWN_MEMBER_ID,
+        refuse(request, group ? KE_GROUP_ID_NOT_FOUND : group_gone_error(body->member_epoch),
                "The group does not exist or is not a share group.");
     else if (!member && !joins)
         refuse(request, KE_UNKNOWN_MEMBER_ID, "The coordinator is not aware of this member.");
@@ -230,6 +230,8 @@ void share_heartbeat(struct groups *groups, struct request *request)
         if (!group) {
             group = group_make(groups, body->group_id);
             share_group_make(group);
+            group->share->epoch = EPOCH_NEW_GROUP;
+            share_put_epoch(group);
         }
         stay(group, member, request);
     }

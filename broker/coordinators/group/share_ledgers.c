@@ -16,14 +16,21 @@ static void add_missing(struct group *group, struct partition_set *missing)
     struct share_group *share = group->share;
     const struct image *image = coordinators_of(group->groups)->settings->image;
     struct share_member *member;
+    struct map seen = {0};
     topic_list topics = {0};
     for (size_t at = 0; map_next(&share->members, &at, &member);) {
         names_resolve(&member->names, image, &topics);
-        for (size_t t = 0; t < topics.count; t++)
-            for (int32_t p = 0; p < topics.items[t].partitions; p++)
-                if (!pset_has(&share->ready, partition_of(topics.items[t].id, p)))
-                    pset_add(missing, partition_of(topics.items[t].id, p));
+        for (size_t t = 0; t < topics.count; t++) {
+            struct uuid id = topics.items[t].id;
+            if (map_put(&seen, &id, sizeof id, member))
+                continue;
+            for (int32_t p = pset_count_leading(&share->ready, id); p < topics.items[t].partitions; p++)
+                if (!pset_has(&share->ready, partition_of(id, p)))
+                    vec_push(&missing->list, partition_of(id, p));
+        }
     }
+    pset_sort(missing);
+    map_free(&seen);
     vec_free(&topics);
 }
 
@@ -79,6 +86,7 @@ static void on_cleared(struct share_round *round)
 {
     struct group *group = round->context;
     group->share->busy = NULL;
+    group->share->resolved = false;
     if (coordinator_writable(group->groups->shard))
         share_group_begin_ledgers(group);
 }
@@ -316,6 +324,35 @@ int16_t share_group_clear(struct group *group, const struct map *topics, struct 
 }
 
 /* ---- topics ---- */
+
+static void add_topic(struct group *group, struct map *seen, struct uuid id)
+{
+    if (!map_put(seen, &id, sizeof id, group))
+        vec_push(&group->share->topics, ((struct indexed_topic){.group = group, .id = id}));
+}
+
+void share_group_index_topics(struct group *group)
+{
+    struct share_group *share = group->share;
+    struct topic_index *index = &group->groups->share_topics;
+    const struct partition_set *sets[] = {&share->ready, &share->beginning};
+    struct map seen = {0};
+
+    for (size_t i = 0; i < share->topics.count; i++)
+        topic_index_remove(index, topic_index_key(&share->topics.items[i].id), &share->topics.items[i].link);
+    vec_free(&share->topics);
+
+    for (size_t s = 0; s < countof(sets); s++)
+        for (size_t i = 0; i < sets[s]->list.count; i++)
+            add_topic(group, &seen, sets[s]->list.items[i].topic_id);
+    for (size_t i = 0; i < share->ending.count; i++)
+        add_topic(group, &seen, share->ending.items[i]);
+    map_free(&seen);
+
+    /* Only now, since a vector moves while it grows. */
+    for (size_t i = 0; i < share->topics.count; i++)
+        topic_index_add(index, topic_index_key(&share->topics.items[i].id), &share->topics.items[i].link);
+}
 
 static bool drop_topics(struct partition_set *set, const struct former_topics *gone)
 {

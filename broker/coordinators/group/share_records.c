@@ -134,6 +134,7 @@ void share_put_ledgers(struct group *group)
     }
     PUT(group, share_group_state_partition_metadata, &key, &value);
     arena_free(&arena);
+    share_group_index_topics(group);
 }
 
 /* ---- replay ---- */
@@ -172,6 +173,7 @@ static void replay_ledgers(struct share_group *share,
     share->ending.count = 0;
     for (int32_t i = 0; i < value->deleting_topics.count; i++)
         vec_push(&share->ending, value->deleting_topics.items[i].topic_id);
+    share_group_index_topics(share->group);
 }
 
 static void replay_value(struct group *group, int16_t kind, struct str member_id, const void *value)

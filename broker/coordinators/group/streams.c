@@ -36,8 +36,14 @@ struct streams_member *streams_add(struct group *group, struct str id)
 
 void streams_count(struct streams_member *member)
 {
+    enum { TASK_BYTES = 256 }; /* In its sets, and among the holders. */
+    size_t tasks = 0;
+    for (int kind = 0; kind < TASK_KINDS; kind++)
+        tasks += member->assigned.of[kind].list.count + member->revoking.of[kind].list.count;
+
     room_count(member->group->groups, &member->counted,
-               sizeof *member + strlen(member->id) + kept_room(&member->info) + kept_room(&member->offsets));
+               sizeof *member + strlen(member->id) + kept_room(&member->info) + kept_room(&member->offsets) +
+                   tasks * TASK_BYTES);
 }
 
 void streams_forget(struct streams_member *member)
@@ -46,6 +52,7 @@ void streams_forget(struct streams_member *member)
     timer_cancel(timers_of(member->group), &member->session);
     timer_cancel(timers_of(member->group), &member->rebalance);
     map_remove_str(&member->group->streams->members, str_of(member->id));
+    task_holders_remove(member);
     tasks_free(&member->assigned);
     tasks_free(&member->revoking);
     tasks_free(&member->target);
@@ -154,6 +161,7 @@ static void make_target(struct group *group)
         const struct str process = streams_info(member)->process_id;
         workers[count].id = member->id;
         workers[count].process = mem_copy_text(process.data, process.size > 0 ? (size_t)process.size : 0);
+        task_offsets_list(member, &workers[count]);
         tasks_copy(&workers[count++].target, &member->target);
     }
     struct task_part *parts = list_parts(streams, &part_count);
@@ -165,6 +173,7 @@ static void make_target(struct group *group)
             streams_put_target(member);
         }
         tasks_free(&workers[i].target);
+        vec_free(&workers[i].stored);
         mem_free((char *)(uintptr_t)workers[i].process);
     }
     mem_free(workers);
@@ -183,6 +192,7 @@ void streams_set_topology(struct group *group, const topology_value *topology)
     room_count(group->groups, &streams->counted, kept_room(&streams->topology));
     description_forget(group);
     for (size_t at = 0; map_next(&streams->members, &at, &member);) { /* Only a damaged log has any. */
+        task_holders_remove(member);
         tasks_free(&member->assigned);
         tasks_free(&member->revoking);
         tasks_free(&member->target);
@@ -231,56 +241,81 @@ void streams_retarget(struct group *group, bool changed)
 
 /* ---- from here to there ---- */
 
-static bool has(const struct streams_member *member, enum task_kind kind, struct group_partition task)
-{
-    return pset_has(&member->assigned.of[kind], task) || pset_has(&member->revoking.of[kind], task);
-}
-
-/* Does anybody still have what would be in its way? */
-static bool is_free(const struct streams_member *member, enum task_kind kind, struct group_partition task)
-{
-    struct str process = streams_info(member)->process_id;
-    const struct streams_member *other;
-    for (size_t at = 0;
-         map_next(&member->group->streams->members, &at, &other) && !has_bug(BUG_TASK_TWICE);) {
-        if (kind == TASK_ACTIVE && has(other, TASK_ACTIVE, task))
-            return false;
-        if (str_eq(streams_info(other)->process_id, process) &&
-            (has(other, TASK_ACTIVE, task) || has(other, TASK_STANDBY, task) ||
-             has(other, TASK_WARMUP, task)))
-            return false;
-    }
-    return true;
-}
-
-/* Takes what is free of its target. */
+/* Takes what is free of its target. A copy of the task that it has kept for that ends. */
 static void take_free(struct streams_member *member, int32_t epoch)
 {
+    struct task_set wanted = {0}, granted = {0}, next = {0};
     for (int kind = 0; kind < TASK_KINDS; kind++) {
-        struct partition_set wanted = {0};
-        pset_split(&member->target.of[kind], &member->assigned.of[kind], NULL, &wanted);
-        for (size_t i = 0; i < wanted.list.count; i++) {
-            struct group_partition task = wanted.list.items[i];
+        pset_split(&member->target.of[kind], &member->assigned.of[kind], NULL, &wanted.of[kind]);
+        for (size_t i = 0; i < wanted.of[kind].list.count; i++) {
+            struct group_partition task = wanted.of[kind].list.items[i];
             task.since = kind == TASK_ACTIVE ? epoch : 0;
-            if (is_free(member, (enum task_kind)kind, task))
-                pset_add(&member->assigned.of[kind], task);
-            else
+            if (task_holders_block(member, (enum task_kind)kind, task))
                 member->state = STREAMS_WAITING;
+            else
+                vec_push(&granted.of[kind].list, task);
         }
-        pset_free(&wanted);
+
+        pset_split(&member->assigned.of[kind], &granted.of[TASK_ACTIVE], NULL, &next.of[kind]);
+        for (size_t i = 0; i < granted.of[kind].list.count; i++)
+            vec_push(&next.of[kind].list, granted.of[kind].list.items[i]);
+        pset_sort(&next.of[kind]);
     }
+
+    tasks_take(&member->assigned, &next);
+    tasks_free(&wanted);
+    tasks_free(&granted);
+}
+
+/* Splits its tasks into those it keeps and those it revokes. One that changes its role stays open. */
+static void split_assigned(const struct streams_member *member, struct task_set *keep,
+                           struct task_set *revoke)
+{
+    const struct task_set *target = &member->target;
+    for (int kind = 0; kind < TASK_KINDS; kind++)
+        for (size_t i = 0; i < member->assigned.of[kind].list.count; i++) {
+            struct group_partition task = member->assigned.of[kind].list.items[i];
+            if (pset_has(&target->of[kind], task) || pset_has(&target->of[TASK_ACTIVE], task)) {
+                vec_push(&keep->of[kind].list, task);
+                continue;
+            }
+
+            bool becomes_standby =
+                pset_has(&target->of[TASK_STANDBY], task) && !task_holders_block(member, TASK_STANDBY, task);
+            if (kind == TASK_ACTIVE || !becomes_standby)
+                vec_push(&revoke->of[kind].list, task);
+            task.since = 0;
+            if (becomes_standby)
+                vec_push(&keep->of[TASK_STANDBY].list, task);
+        }
+    pset_sort(&keep->of[TASK_STANDBY]);
+}
+
+/*
+ * Has it yet to revoke any of these? It may not have carried out a change of role, so a task that it does not
+ * keep counts in every role. Who did not say what it has may have all of it.
+ */
+static bool still_has(const struct streams_member *member, const struct task_set *owned,
+                      const struct task_set *revoked)
+{
+    for (int kind = 0; kind < TASK_KINDS; kind++)
+        for (size_t i = 0; i < revoked->of[kind].list.count; i++) {
+            struct group_partition task = revoked->of[kind].list.items[i];
+            if (!owned || pset_has(&owned->of[kind], task) ||
+                (tasks_have(owned, task) && !tasks_have(&member->assigned, task)))
+                return true;
+        }
+    return false;
 }
 
 static void advance(struct streams_member *member, int32_t epoch, const struct task_set *owned)
 {
     struct task_set keep = {0}, revoke = {0};
-    for (int kind = 0; kind < TASK_KINDS; kind++)
-        pset_split(&member->assigned.of[kind], &member->target.of[kind], &keep.of[kind], &revoke.of[kind]);
-    /* Who did not say what it has may have all of it. */
-    bool gives_up = !tasks_empty(&revoke) && (!owned || tasks_overlap(owned, &revoke));
+    task_holders_remove(member);
+    split_assigned(member, &keep, &revoke);
     tasks_take(&member->assigned, &keep);
     tasks_free(&member->revoking);
-    if (gives_up) {
+    if (still_has(member, owned, &revoke)) {
         tasks_take(&member->revoking, &revoke);
         member->state = STREAMS_REVOKING;
     } else {
@@ -288,6 +323,8 @@ static void advance(struct streams_member *member, int32_t epoch, const struct t
         member->state = STREAMS_STABLE;
         take_free(member, epoch);
     }
+    task_holders_add(member);
+    streams_count(member);
     if (epoch != member->epoch)
         member->previous_epoch = member->epoch;
     member->epoch = epoch;
@@ -302,7 +339,7 @@ void streams_reconcile(struct streams_member *member, const struct task_set *own
     struct task_set before = {0}, revoking = {0};
     if (state == STREAMS_STABLE && epoch == group->streams->target_epoch)
         return;
-    if (state == STREAMS_REVOKING && (!owned || tasks_overlap(owned, &member->revoking)))
+    if (state == STREAMS_REVOKING && still_has(member, owned, &member->revoking))
         return;
     tasks_copy(&before, &member->assigned);
     tasks_copy(&revoking, &member->revoking);
@@ -328,8 +365,8 @@ struct streams *streams_new(struct group *group)
     streams->group = group;
     plan_free(&streams->plan);
     streams->topics_version = UINT64_MAX;
-    streams->epoch = streams->target_epoch =
-        1; /* A member that waits for its first tasks has an epoch, too. */
+    /* A member that waits for its first tasks has an epoch, too. */
+    streams->epoch = streams->target_epoch = EPOCH_NEW_GROUP;
     streams->copies = -1;
     /* Members remember what they heard from an earlier coordinator. */
     streams->endpoint_epoch = (int32_t)((uint32_t)group->groups->shard->leader_epoch << 16 & INT32_MAX);
@@ -345,6 +382,7 @@ void streams_free(struct group *group)
         streams_forget(member);
     timer_cancel(timers_of(group), &streams->delay);
     map_free(&streams->members);
+    map_free(&streams->holders);
     plan_free(&streams->plan);
     room_count(group->groups, &streams->counted, 0);
     kept_free(&streams->topology);

@@ -8,6 +8,10 @@
  * does that first, and nobody gets an active task that another one has not let go of. In one process no task
  * is there twice, not even as a copy, since its threads share a directory.
  *
+ * A task that stays with its member in another role changes in one assignment, so that the client keeps the
+ * store open: a standby task stays until it can become the active one, and an active task becomes a standby
+ * while it is revoked.
+ *
  * SPEC: KIP-1071 as Kafka 4.4 has it. The records are kinds 17 to 23 of __consumer_offsets.
  */
 #ifndef BROKER_GROUP_STREAMS_H
@@ -20,6 +24,7 @@
 
 struct group;
 struct groups;
+struct task_worker;
 
 /* Kafka's numbers, as they stand in the log. */
 enum streams_member_state { STREAMS_STABLE = 1, STREAMS_REVOKING, STREAMS_WAITING };
@@ -48,6 +53,7 @@ struct streams_description {
 struct streams {
     struct group *group;
     struct map members;   /* Id -> struct streams_member */
+    struct map holders;   /* See task_holders.c. */
     struct kept topology; /* streams_group_topology_value */
     struct streams_description description;
     struct task_plan plan;
@@ -125,9 +131,24 @@ void streams_loaded(struct group *group);
 /* A list that the heartbeat leaves out stays as it was. */
 void task_offsets_store(struct streams_member *member, const struct streams_group_heartbeat_request *beat);
 
+/* Gives the worker the member's report, of the tasks that the topology names. The caller frees
+ * worker->stored. */
+void task_offsets_list(const struct streams_member *member, struct task_worker *worker);
+
 /* `out` then points into the member's memory. */
 void task_offsets_show(const struct streams_member *member,
                        struct streams_group_describe_response_member *out);
+
+/* ---- task_holders.c ---- */
+
+/* A member's `assigned` and `revoking` change only between these two calls. */
+void task_holders_remove(struct streams_member *member);
+void task_holders_add(struct streams_member *member);
+
+/* Does another member still have the task in a way that keeps this one from getting it as `kind`? */
+bool task_holders_block(const struct streams_member *member, enum task_kind kind,
+                        struct group_partition task);
+void task_holders_check(const struct streams *streams);
 
 /* ---- streams_tags.c ---- */
 

@@ -33,13 +33,13 @@ static const char *find_fault(const beat *body)
 {
     const int32_t told =
         (body->active_tasks.count >= 0) + (body->standby_tasks.count >= 0) + (body->warmup_tasks.count >= 0);
-    if (str_empty(body->member_id))
+    if (id_is_blank(body->member_id))
         return "MemberId can't be empty.";
-    if (str_empty(body->group_id))
+    if (id_is_blank(body->group_id))
         return "GroupId can't be empty.";
-    if (body->rack_id.size == 0)
+    if (id_is_blank(body->rack_id))
         return "RackId can't be empty.";
-    if (body->instance_id.size == 0)
+    if (id_is_blank(body->instance_id))
         return "InstanceId can't be empty.";
     if (body->member_epoch < EPOCH_LEAVE_STATIC)
         return "MemberEpoch is invalid.";
@@ -93,12 +93,12 @@ static struct refusal check_group(const struct groups *groups, const struct grou
     refusal.error = static_member_check(group, body, &refusal.why);
     if (refusal.error)
         return refusal;
-    if (body->member_epoch != EPOCH_JOIN) /* Also when the group has gone: its clients then join anew. */
-        return member
-                   ? FINE
-                   : (struct refusal){KE_UNKNOWN_MEMBER_ID, "The coordinator is not aware of this member."};
     if (group && !group->streams && (group->consumer || group->share || !group_is_empty(group)))
         return (struct refusal){KE_GROUP_ID_NOT_FOUND, "The group is not a streams group."};
+    if (body->member_epoch != EPOCH_JOIN && (!group || !group->streams))
+        return (struct refusal){group_gone_error(body->member_epoch), "The streams group does not exist."};
+    if (body->member_epoch != EPOCH_JOIN && !member)
+        return (struct refusal){KE_UNKNOWN_MEMBER_ID, "The coordinator is not aware of this member."};
     if (!member && group && group->streams && (int64_t)group->streams->members.count >= most &&
         !static_member_find(group, body->instance_id))
         return (struct refusal){KE_GROUP_MAX_SIZE_REACHED,
@@ -116,6 +116,36 @@ static struct refusal check_epoch(const struct streams_member *member, int32_t e
                : (struct refusal){KE_FENCED_MEMBER_EPOCH,
                                   "The member epoch does not match the one known by the group coordinator. "
                                   "The member must abandon all its tasks and rejoin."};
+}
+
+/* Does the topology have these tasks? One that it has lost with a topic may still be on its way back. */
+static bool are_known(const struct streams_member *member, const struct named_tasks *tasks, int32_t count)
+{
+    const struct streams *streams = member->group->streams;
+    for (int32_t i = 0; i < count; i++) {
+        int32_t part = topology_find(streams_topology(streams), tasks[i].subtopology_id);
+        if (part < 0)
+            return false;
+
+        for (int32_t p = 0; p < tasks[i].partitions.count; p++) {
+            struct group_partition task = task_of(part, tasks[i].partitions.items[p]);
+            bool exists = task.index >= 0 && task.index < streams->plan.tasks.items[part];
+            if (!exists && !tasks_have(&member->assigned, task) && !tasks_have(&member->revoking, task))
+                return false;
+        }
+    }
+    return true;
+}
+
+static struct refusal check_tasks(const struct streams_member *member, const beat *body)
+{
+    bool known = member->group->streams->plan.status != STREAMS_FINE ||
+                 (are_known(member, (const void *)body->active_tasks.items, body->active_tasks.count) &&
+                  are_known(member, (const void *)body->standby_tasks.items, body->standby_tasks.count) &&
+                  are_known(member, (const void *)body->warmup_tasks.items, body->warmup_tasks.count));
+    return known ? FINE
+                 : (struct refusal){KE_INVALID_REQUEST,
+                                    "The member reports a task that the topology does not have."};
 }
 
 static bool is_news(struct str known, struct str said)
@@ -453,6 +483,7 @@ static answer *stay(struct group *group, struct streams_member *member, const st
     if (is_new)
         member = streams_add(group, body->member_id);
     if (body->member_epoch == EPOCH_JOIN) { /* It has nothing, whatever it had. */
+        task_holders_remove(member);
         tasks_free(&member->assigned);
         tasks_free(&member->revoking);
         member->epoch = member->previous_epoch = 0;
@@ -535,6 +566,8 @@ answer *streams_heartbeat(struct groups *groups, struct request *request, struct
     TASKS_READ(&owned.of[TASK_WARMUP], topology, body->warmup_tasks);
     if (member)
         refusal = check_epoch(member, body->member_epoch, &owned);
+    if (member && !refusal.error)
+        refusal = check_tasks(member, body);
     if (!refusal.error)
         *opened = group;
     answer *response = refusal.error ? refuse(request, refusal) : stay(group, member, &owned, request);

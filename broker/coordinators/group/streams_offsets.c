@@ -1,13 +1,14 @@
 /*
  * streams_offsets.c - how far a member of a streams group has restored its tasks' changelogs.
  *
- * Members report this in their heartbeats, and StreamsGroupDescribe shows it. As in Kafka it is kept in
- * memory only. A report for which the groups have no memory left (room.h) is dropped, and so is one of more
- * than TASKS_MAX tasks: the member goes on without it.
+ * Members report this in their heartbeats. The assignor uses it, and StreamsGroupDescribe shows it. As in
+ * Kafka it is kept in memory only. A report for which the groups have no memory left (room.h) is dropped, and
+ * so is one of more than TASKS_MAX tasks: the member goes on without it.
  */
 #include "broker/coordinators/group/streams.h"
 
 #include "broker/coordinators/group/group.h"
+#include "broker/coordinators/group/task_assignor.h"
 
 void task_offsets_store(struct streams_member *member, const struct streams_group_heartbeat_request *beat)
 {
@@ -32,6 +33,19 @@ void task_offsets_store(struct streams_member *member, const struct streams_grou
     kept_free(&member->offsets);
     member->offsets = next;
     streams_count(member);
+}
+
+void task_offsets_list(const struct streams_member *member, struct task_worker *worker)
+{
+    const struct streams_group_heartbeat_request *report = member->offsets.value;
+    const topology_value *topology = streams_topology(member->group->streams);
+
+    for (int32_t i = 0; report && i < report->task_offsets.count; i++) {
+        const struct streams_group_heartbeat_request_task_offset *one = &report->task_offsets.items[i];
+        int32_t part = topology_find(topology, one->subtopology_id);
+        if (part >= 0)
+            vec_push(&worker->stored, ((struct task_state){task_of(part, one->partition), one->offset}));
+    }
 }
 
 void task_offsets_show(const struct streams_member *member,

@@ -226,6 +226,8 @@ void streams_loaded(struct group *group)
             continue;
         }
         given += (int64_t)member->target.of[TASK_ACTIVE].list.count;
+        task_holders_add(member);
+        streams_count(member);
         streams_heard(member);
         mark_if(member->state == STREAMS_REVOKING, "groups", "a streams group is loaded during a revocation");
         streams_set_deadline(member);

@@ -46,7 +46,9 @@ void static_member_leave(struct streams_member *member)
     if (member->epoch == EPOCH_LEAVE_STATIC)
         return;
 
+    task_holders_remove(member);
     tasks_free(&member->revoking);
+    task_holders_add(member);
     member->state = STREAMS_STABLE;
     member->previous_epoch = member->epoch;
     member->epoch = EPOCH_LEAVE_STATIC;

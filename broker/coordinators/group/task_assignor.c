@@ -7,6 +7,16 @@ struct task {
     int32_t part, partition;
     int32_t before, now; /* Who had it, and who gets it; -1: nobody. */
     int32_t copies;      /* Standbys that it has got. */
+    int64_t newest;      /* The highest offset that a worker has of it. */
+};
+
+/* A worker that has some of a task's state. */
+struct candidate {
+    struct task *task;
+    int32_t worker;
+    bool is_standby;
+    int64_t offset;
+    size_t choices; /* How many tasks the worker reports. */
 };
 
 struct sharing {
@@ -14,14 +24,15 @@ struct sharing {
     int32_t worker_count, process_count;
     const struct task_part *parts;
     int32_t part_count, task_count, copies;
-    int32_t *first;           /* Of each part: its first task. */
-    struct task *tasks;       /* In the order of parts. */
-    int32_t *process;         /* Of each worker. */
-    int32_t *load;            /* Tasks that it has got, */
-    int32_t most, extra;      /* of which it may have so many, and `extra` workers one more. */
-    int32_t *rank, *heap;     /* Workers; the one with the least load stands first in the heap. */
-    int32_t *holders;         /* Of each task: the processes that have it or a copy. */
-    struct task_set *targets; /* As they were. */
+    int32_t *first;                   /* Of each part: its first task. */
+    struct task *tasks;               /* In the order of parts. */
+    int32_t *process;                 /* Of each worker. */
+    int32_t *load;                    /* Tasks that it has got, */
+    int32_t most, extra;              /* of which it may have so many, and `extra` workers one more. */
+    int32_t *rank, *heap;             /* Workers; the one with the least load stands first in the heap. */
+    int32_t *holders;                 /* Of each task: the processes that have it or a copy. */
+    struct task_set *targets;         /* As they were. */
+    VEC(struct candidate) candidates; /* The best first. */
 };
 
 /* ---- who is who ---- */
@@ -65,7 +76,7 @@ static void list_tasks(struct sharing *sharing)
     sharing->tasks = mem_zalloc(((size_t)sharing->task_count + 1) * sizeof *sharing->tasks);
     for (int32_t p = 0; p < sharing->part_count; p++)
         for (int32_t i = 0; i < sharing->parts[p].tasks; i++)
-            sharing->tasks[sharing->first[p] + i] = (struct task){p, i, -1, -1, 0};
+            sharing->tasks[sharing->first[p] + i] = (struct task){p, i, -1, -1, 0, 0};
     for (int32_t w = 0; w < sharing->worker_count; w++) {
         const struct partition_set *had = &sharing->targets[w].of[TASK_ACTIVE];
         for (size_t i = 0; i < had->list.count; i++) {
@@ -74,6 +85,56 @@ static void list_tasks(struct sharing *sharing)
                 task->before = w;
         }
     }
+}
+
+/* ---- who has state ---- */
+
+/* Of two that are equally good, the one with fewer tasks to choose from comes first. */
+static int by_merit(const void *a, const void *b)
+{
+    const struct candidate *left = a, *right = b;
+    int64_t left_lag = left->task->newest - left->offset, right_lag = right->task->newest - right->offset;
+    if (left->is_standby != right->is_standby)
+        return left->is_standby ? -1 : 1;
+    if (left_lag != right_lag)
+        return left_lag < right_lag ? -1 : 1;
+    if (left->choices != right->choices)
+        return left->choices < right->choices ? -1 : 1;
+    if (left->worker != right->worker)
+        return left->worker - right->worker;
+    return (left->task > right->task) - (left->task < right->task);
+}
+
+static void add_candidate(struct sharing *sharing, int32_t worker, struct task_state state)
+{
+    struct task *task = find_task(sharing, state.task);
+    if (!task)
+        return;
+
+    struct candidate candidate = {.task = task,
+                                  .worker = worker,
+                                  .is_standby =
+                                      pset_has(&sharing->targets[worker].of[TASK_STANDBY], state.task),
+                                  .offset = state.offset > 0 ? state.offset : 0,
+                                  .choices = sharing->workers[worker].stored.count};
+    if (candidate.offset > task->newest)
+        task->newest = candidate.offset;
+    vec_push(&sharing->candidates, candidate);
+}
+
+/* A standby that reports its offset is listed twice, which does no harm. */
+static void list_candidates(struct sharing *sharing)
+{
+    for (int32_t w = 0; w < sharing->worker_count; w++) {
+        const struct partition_set *copies = &sharing->targets[w].of[TASK_STANDBY];
+        for (size_t i = 0; i < copies->list.count; i++)
+            add_candidate(sharing, w, (struct task_state){copies->list.items[i], 0});
+        for (size_t i = 0; i < sharing->workers[w].stored.count; i++)
+            add_candidate(sharing, w, sharing->workers[w].stored.items[i]);
+    }
+
+    if (sharing->candidates.count > 0)
+        qsort(sharing->candidates.items, sharing->candidates.count, sizeof(struct candidate), by_merit);
 }
 
 /* ---- giving ---- */
@@ -178,13 +239,10 @@ static void assign_active(struct sharing *sharing)
         if (order[i]->before >= 0 && has_room(sharing, order[i]->before))
             give(sharing, order[i], order[i]->before, TASK_ACTIVE);
     mem_free(order);
-    for (int32_t w = 0; w < sharing->worker_count; w++) {
-        const struct partition_set *copies = &sharing->targets[w].of[TASK_STANDBY];
-        for (size_t i = 0; i < copies->list.count && has_room(sharing, w); i++) {
-            struct task *task = find_task(sharing, copies->list.items[i]);
-            if (task && task->now < 0)
-                give(sharing, task, w, TASK_ACTIVE);
-        }
+    for (size_t i = 0; i < sharing->candidates.count; i++) {
+        const struct candidate *candidate = &sharing->candidates.items[i];
+        if (candidate->task->now < 0 && has_room(sharing, candidate->worker))
+            give(sharing, candidate->task, candidate->worker, TASK_ACTIVE);
     }
     make_heap(sharing);
     for (int32_t i = 0; i < sharing->task_count; i++)
@@ -196,8 +254,8 @@ static void assign_active(struct sharing *sharing)
 
 static void keep_copy(struct sharing *sharing, struct task *task, int32_t worker)
 {
-    if (task && sharing->parts[task->part].stateful && task->copies < sharing->copies &&
-        has_room(sharing, worker) && !is_held(sharing, task, sharing->process[worker]))
+    if (sharing->parts[task->part].stateful && task->copies < sharing->copies && has_room(sharing, worker) &&
+        !is_held(sharing, task, sharing->process[worker]))
         give(sharing, task, worker, TASK_STANDBY);
 }
 
@@ -206,11 +264,8 @@ static void assign_copies(struct sharing *sharing)
     for (int32_t i = 0; i < sharing->task_count; i++) /* Who has just lost it still has its state. */
         if (sharing->tasks[i].before >= 0)
             keep_copy(sharing, &sharing->tasks[i], sharing->tasks[i].before);
-    for (int32_t w = 0; w < sharing->worker_count; w++) {
-        const struct partition_set *had = &sharing->targets[w].of[TASK_STANDBY];
-        for (size_t i = 0; i < had->list.count; i++)
-            keep_copy(sharing, find_task(sharing, had->list.items[i]), w);
-    }
+    for (size_t i = 0; i < sharing->candidates.count; i++)
+        keep_copy(sharing, sharing->candidates.items[i].task, sharing->candidates.items[i].worker);
     make_heap(sharing);
     for (int32_t i = 0; i < sharing->task_count; i++)
         while (sharing->parts[sharing->tasks[i].part].stateful && sharing->tasks[i].copies < sharing->copies)
@@ -244,6 +299,7 @@ void assign_tasks(struct task_worker *workers, size_t count, const struct task_p
     sharing.first = numbers + 4 * count;
     rank_workers(&sharing);
     list_tasks(&sharing);
+    list_candidates(&sharing);
     sharing.copies = copies < sharing.process_count ? copies : sharing.process_count - 1;
     sharing.holders =
         mem_alloc(((size_t)sharing.task_count + 1) * ((size_t)sharing.copies + 1) * sizeof *sharing.holders);
@@ -260,6 +316,7 @@ void assign_tasks(struct task_worker *workers, size_t count, const struct task_p
             pset_sort(&workers[w].target.of[kind]);
         tasks_free(&sharing.targets[w]);
     }
+    vec_free(&sharing.candidates);
     mem_free(sharing.targets);
     mem_free(sharing.tasks);
     mem_free(sharing.holders);

@@ -23,6 +23,14 @@ bool tasks_empty(const struct task_set *set)
     return true;
 }
 
+bool tasks_have(const struct task_set *set, struct group_partition task)
+{
+    for (int kind = 0; kind < TASK_KINDS; kind++)
+        if (pset_has(&set->of[kind], task))
+            return true;
+    return false;
+}
+
 bool tasks_equal(const struct task_set *a, const struct task_set *b)
 {
     for (int kind = 0; kind < TASK_KINDS; kind++)

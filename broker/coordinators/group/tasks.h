@@ -23,6 +23,7 @@ struct group_partition task_of(int32_t subtopology, int32_t partition);
 int32_t task_subtopology(struct group_partition task);
 
 bool tasks_empty(const struct task_set *set);
+bool tasks_have(const struct task_set *set, struct group_partition task); /* Of any kind. */
 bool tasks_equal(const struct task_set *a, const struct task_set *b);
 bool tasks_overlap(const struct task_set *a, const struct task_set *b); /* The same task of the same kind. */
 bool tasks_within(const struct task_set *some, const struct task_set *all);

@@ -57,6 +57,7 @@ static struct ledger *make(struct ledgers *ledgers, struct share_id id)
     ledger->partition = id.partition;
     ledger->snapshot_epoch = -1;
     map_put(&ledgers->by_key, key, share_map_key(id, key), ledger);
+    topic_index_add(&ledgers->by_topic, topic_index_key(&ledger->topic_id), &ledger->by_topic);
     count(ledgers, ledger, 1);
     return ledger;
 }
@@ -65,6 +66,7 @@ static void forget(struct ledgers *ledgers, struct ledger *ledger)
 {
     uint8_t key[SHARE_KEY_MAX];
     map_remove(&ledgers->by_key, key, share_map_key(id_of(ledger), key));
+    topic_index_remove(&ledgers->by_topic, topic_index_key(&ledger->topic_id), &ledger->by_topic);
     count(ledgers, ledger, -1);
     vec_free(&ledger->batches);
     mem_free(ledger->group);
@@ -259,22 +261,30 @@ int16_t ledger_end(struct ledgers *ledgers, struct share_id id)
     return KE_NONE;
 }
 
+static void end_topic(struct ledgers *ledgers, const struct topic *topic)
+{
+    topic_links links = {0};
+    topic_index_find(&ledgers->by_topic, topic_index_key(&topic->id), &links);
+
+    for (size_t i = 0; i < links.count; i++) {
+        put_end(ledgers, container_of(links.items[i], struct ledger, by_topic));
+        if (coordinator_batch_is_full(ledgers->shard))
+            coordinator_write(ledgers->shard);
+    }
+    vec_free(&links);
+}
+
 void ledgers_topics_gone(struct coordinators *coordinators, const struct former_topics *gone)
 {
     struct shard *shard;
     for (size_t at = 0; map_next(&coordinators->shards[COORDINATOR_SHARE], &at, &shard);) {
-        struct ledgers *ledgers = shard->state;
-        struct ledger *ledger;
+        const struct topic *topic;
         mark_if(shard->loading || !coordinator_writable(shard), "share-groups,topic-deletion",
                 "a coordinator cannot remove a deleted topic's share state");
         if (shard->loading || !coordinator_writable(shard))
             continue; /* They go when the next coordinator has loaded them. */
-        for (size_t l = 0; map_next(&ledgers->by_key, &l, &ledger);) {
-            if (former_topics_have(gone, ledger->topic_id))
-                put_end(ledgers, ledger);
-            if (coordinator_batch_is_full(shard))
-                coordinator_write(shard);
-        }
+        for (size_t next = 0; map_next(&gone->by_id, &next, &topic);)
+            end_topic(shard->state, topic);
         coordinator_write(shard);
     }
 }
@@ -296,6 +306,7 @@ static void destroy(struct shard *shard, void *state)
     for (size_t at = 0; map_next(&ledgers->by_key, &at, &ledger);)
         forget(ledgers, ledger);
     map_free(&ledgers->by_key);
+    topic_index_free(&ledgers->by_topic);
     mem_free(ledgers);
 }
 

@@ -15,6 +15,7 @@
 
 #include "broker/base/metadata/former_topics.h"
 #include "broker/coordinators/coordinator/coordinator.h"
+#include "broker/coordinators/coordinator/topic_index.h"
 #include "broker/coordinators/share/share.h"
 
 /* A partition as one share group sees it. */
@@ -41,13 +42,15 @@ struct ledger {
     int32_t updates;                /* Since the last snapshot, */
     int64_t snapshot;               /* which stands here in the log... */
     int64_t committed;              /* ...and before it, while it is not committed, the last one that was. */
+    struct list by_topic;
 };
 
 /* The state of one shard. */
 struct ledgers {
     struct shard *shard;
     struct map by_key;
-    int64_t pruned_end; /* Of the log, when it was last freed of what nobody needs. */
+    struct topic_index by_topic; /* By id. */
+    int64_t pruned_end;          /* Of the log, when it was last freed of what nobody needs. */
 };
 
 extern const struct coordinator_kind share_kind;

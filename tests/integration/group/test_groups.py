@@ -143,9 +143,9 @@ def test_members_that_are_late_or_odd_are_told_what_kafka_tells_them(clusters):
     assert heartbeat(node, "g", "a", -1) == 0
     assert heartbeat(node, "g", "a", 2) == commit(node, "g", "a", 2, "t") == UNKNOWN_MEMBER_ID
 
-    # So was its group: Kafka says GROUP_ID_NOT_FOUND, and the client does not join again, but ends.
-    assert heartbeat(node, "gone", "a", 2) == commit(node, "gone", "a", 2, "t") == UNKNOWN_MEMBER_ID
-    assert heartbeat(node, "gone", "a", -1) == GROUP_ID_NOT_FOUND
+    # So was its group: Kafka says GROUP_ID_NOT_FOUND to a heartbeat too, and the client does not join again, but ends.
+    assert heartbeat(node, "gone", "a", 2) == UNKNOWN_MEMBER_ID
+    assert heartbeat(node, "gone", "a", -1) == commit(node, "gone", "a", 2, "t") == GROUP_ID_NOT_FOUND
     assert commit(node, "gone", "a", 2, "t", version=8) == commit(node, "gone", "a", 2, "t", version=7) == ILLEGAL_GENERATION
     assert commit(node, "gone", "", -1, "t") == 0, "whoever keeps offsets without being a member"
 

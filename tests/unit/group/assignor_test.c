@@ -240,6 +240,58 @@ Test(assignor, range_gives_neighbours_and_the_same_numbers_of_each_topic)
     }
 }
 
+/* Each member has something, and no partition has two readers more than another. */
+static void check_shared(struct world *world)
+{
+    size_t least = SIZE_MAX, most = 0, given = 0, counted = 0;
+    for (size_t t = 0; t < world->topic_count; t++)
+        for (int32_t p = 0; p < world->topics[t].partitions; p++) {
+            size_t readers = 0;
+            for (size_t m = 0; m < world->count; m++)
+                readers += pset_has(&world->members[m].target, partition_of(world->topics[t].id, p));
+            least = readers < least ? readers : least;
+            most = readers > most ? readers : most;
+            counted += readers;
+        }
+    for (size_t m = 0; m < world->count; m++) {
+        cr_assert(world->members[m].target.list.count > 0);
+        given += world->members[m].target.list.count;
+    }
+    cr_assert(least > 0 && most - least <= 1 && given == counted);
+}
+
+Test(assignor, shared_leaves_nobody_out_and_is_even_and_steady)
+{
+    for (uint64_t seed = 0; seed < 300; seed++) {
+        struct world world;
+        struct partition_set before[MEMBERS_MAX] = {{{0}}};
+        begin(&world, seed);
+        world.topic_count = 1 + seed % 2;
+        world.topics[1].id.bytes[0] = 40;
+        for (size_t t = 0; t < world.topic_count; t++)
+            world.topics[t].partitions = 1 + (int32_t)draw(&world, 4);
+
+        for (size_t number = 0; number < MEMBERS_MAX; number++) {
+            join(&world, number, true);
+            if (world.count > 1 && draw(&world, 4) == 0)
+                leave(&world, draw(&world, world.count));
+            assign_shared(world.members, world.count);
+            check_shared(&world);
+
+            for (size_t m = 0; m < world.count; m++)
+                pset_copy(&before[atoi(world.members[m].id + 1)], &world.members[m].target);
+            shuffle(&world);
+            assign_shared(world.members, world.count);
+            for (size_t m = 0; m < world.count; m++)
+                cr_assert(pset_equal(&before[atoi(world.members[m].id + 1)], &world.members[m].target),
+                          "seed %llu", (unsigned long long)seed);
+        }
+        for (size_t m = 0; m < MEMBERS_MAX; m++)
+            pset_free(&before[m]);
+        end(&world);
+    }
+}
+
 Test(partition_set, is_a_set)
 {
     struct prng prng = {5};
@@ -260,6 +312,12 @@ Test(partition_set, is_a_set)
             cr_assert_eq(pset_has(&sets[0], partition), has[0][number]);
             cr_assert_eq(pset_has(&common, partition), has[0][number] && has[1][number]);
             cr_assert_eq(pset_has(&rest, partition), has[0][number] && !has[1][number]);
+        }
+        for (int topic = 0; topic < 8; topic++) {
+            int32_t leading = 0;
+            while (leading < 8 && has[0][topic * 8 + leading])
+                leading++;
+            cr_assert_eq(pset_count_leading(&sets[0], (struct uuid){{(uint8_t)topic}}), leading);
         }
         struct arena arena = {0};
         struct partition_set back = {0};

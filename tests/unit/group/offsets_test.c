@@ -134,3 +134,53 @@ Test(offsets, of_open_transactions_are_deleted_with_their_group)
     cr_assert_null(group(), "An offset has no tombstone.");
     group_world_end();
 }
+
+static size_t count_by_scan(const struct topic *topic)
+{
+    const struct group *one;
+    const struct group_offset *offset;
+    size_t count = 0;
+
+    for (size_t g = 0; map_next(&group_world.groups->by_id, &g, &one);)
+        for (size_t at = 0; map_next(&one->offsets, &at, &offset);)
+            count += uuid_eq(offset->topic_id, topic->id) || strcmp(offset->topic, topic->name) == 0;
+    return count;
+}
+
+Test(offsets, of_a_topic_are_found_by_its_id_or_name_and_no_others)
+{
+    static const char *const names[] = {"a", "b", "c", "d"};
+    offset_list found = {0};
+    group_world_begin(1);
+    for (size_t i = 0; i < 3; i++)
+        group_world_topic(names[i], 2);
+
+    for (int step = 0; step < 2000; step++) {
+        uint64_t dice = prng_next(&group_world.prng);
+        struct group *one = group_make(group_world.groups, str_of(names[dice % 4]));
+        const struct topic *by_id = image_topic(group_world.image, str_of(names[dice / 4 % 4]));
+        struct commit next = {.topic = str_of(names[dice / 16 % 4]),
+                              .topic_id = by_id ? by_id->id : UUID_ZERO,
+                              .partition = (int32_t)(dice / 64 % 2),
+                              .expire_ms = -1,
+                              .producer_id = -1};
+        if (dice / 128 % 2)
+            group_commit(one, &next);
+        else if (dice / 256 % 8)
+            group_forget_offset(one, next.topic, next.partition);
+        else
+            group_delete(group_world.groups, str_of(names[dice % 4]));
+        coordinator_write(&group_world.shard);
+        if (step % 500 == 499)
+            group_world_fail_over();
+
+        const struct topic *topic = image_topic(group_world.image, str_of(names[step % 3]));
+        offsets_of_topic(group_world.groups, topic, &found);
+        cr_assert_eq(found.count, count_by_scan(topic), "step %d", step);
+        for (size_t i = 0; i < found.count; i++)
+            cr_assert(uuid_eq(found.items[i]->topic_id, topic->id) ||
+                      strcmp(found.items[i]->topic, topic->name) == 0);
+    }
+    vec_free(&found);
+    group_world_end();
+}

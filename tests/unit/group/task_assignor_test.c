@@ -26,11 +26,18 @@ static void join(void)
     snprintf(ids[lives % countof(ids)], sizeof ids[0], "m%zu", lives % countof(ids));
     snprintf(processes[process], sizeof processes[0], "p%zu", process);
     workers[count++] = (struct task_worker){.id = ids[lives++ % countof(ids)], .process = processes[process]};
+
+    /* Also of tasks that do not exist, twice, and with any offset. */
+    for (size_t i = draw(2) * draw(30); i > 0; i--)
+        vec_push(&workers[count - 1].stored,
+                 ((struct task_state){task_of((int32_t)draw(PARTS_MAX + 1), (int32_t)draw(24) - 1),
+                                      (int64_t)prng_next(&prng)}));
 }
 
 static void leave(size_t at)
 {
     tasks_free(&workers[at].target);
+    vec_free(&workers[at].stored);
     workers[at] = workers[--count];
 }
 
@@ -168,4 +175,85 @@ Test(task_assignor, goes_where_the_state_is)
         pset_free(&copied[w]);
     while (count)
         leave(0);
+}
+
+static const struct task_worker *worker_named(const char *id)
+{
+    size_t w = 0;
+    while (strcmp(workers[w].id, id) != 0)
+        w++;
+    return &workers[w];
+}
+
+static bool is_given(const char *id, enum task_kind kind, int32_t partition)
+{
+    return pset_has(&worker_named(id)->target.of[kind], task_of(0, partition));
+}
+
+static void store(size_t worker, int32_t partition, int64_t offset)
+{
+    vec_push(&workers[worker].stored, ((struct task_state){task_of(0, partition), offset}));
+}
+
+static void begin_three(int32_t standbys)
+{
+    parts[0] = (struct task_part){3, true};
+    part_count = 1;
+    copies = standbys;
+    count = 3;
+    workers[0] = (struct task_worker){.id = "a", .process = "p"};
+    workers[1] = (struct task_worker){.id = "b", .process = "q"};
+    workers[2] = (struct task_worker){.id = "c", .process = "r"};
+}
+
+static void end_three(void)
+{
+    check();
+    while (count)
+        leave(0);
+}
+
+Test(task_assignor, the_newest_state_gets_the_task_and_the_next_its_standby)
+{
+    for (int32_t shift = 0; shift < 6; shift++) {
+        int32_t step = 1 + shift / 3;
+        begin_three(1);
+        for (int32_t w = 0; w < 3; w++) {
+            store((size_t)w, (w + shift + step) % 3, 500);
+            store((size_t)w, (w + shift) % 3, 900);
+        }
+
+        assign_tasks(workers, count, parts, 1, copies);
+        for (int32_t w = 0; w < 3; w++) {
+            cr_assert(is_given(workers[w].id, TASK_ACTIVE, (w + shift) % 3));
+            cr_assert(is_given(workers[w].id, TASK_STANDBY, (w + shift + step) % 3));
+        }
+        end_three();
+    }
+}
+
+Test(task_assignor, a_running_task_comes_before_a_standby_and_that_before_state_on_disk)
+{
+    begin_three(0);
+    pset_add(&workers[2].target.of[TASK_ACTIVE], task_of(0, 0));
+    pset_add(&workers[1].target.of[TASK_STANDBY], task_of(0, 0));
+    pset_add(&workers[1].target.of[TASK_STANDBY], task_of(0, 1));
+    store(0, 0, 900);
+    store(0, 1, 900);
+
+    assign_tasks(workers, count, parts, 1, copies);
+    cr_assert(is_given("c", TASK_ACTIVE, 0) && is_given("b", TASK_ACTIVE, 1));
+    end_three();
+}
+
+Test(task_assignor, of_equal_states_the_member_without_a_choice_gets_the_task)
+{
+    begin_three(0);
+    store(0, 0, 900);
+    store(0, 2, 900);
+    store(2, 0, 900);
+
+    assign_tasks(workers, count, parts, 1, copies);
+    cr_assert(is_given("c", TASK_ACTIVE, 0) && is_given("a", TASK_ACTIVE, 2));
+    end_three();
 }

@@ -51,6 +51,7 @@ Test(share_group, survives_its_coordinator)
     cr_assert(share->epoch == 6 && share->target_epoch == 6 && share->target_ms == 1234);
     cr_assert(share->ready.list.count == 2 && pset_has(&share->ready, partition_of(topic, 2)));
     cr_assert(share->beginning.list.count == 1 && pset_has(&share->beginning, partition_of(topic, 1)));
+    cr_assert_eq(group_world.groups->share_topics.lists.count, 2);
     cr_assert(share->ending.count == 1 && uuid_eq(share->ending.items[0], gone));
     struct share_member *two = share_member_find(group, STR("two"));
     cr_assert(share->members.count == 2 && two->epoch == 6 && two->previous_epoch == 5);
@@ -114,5 +115,29 @@ Test(share_group, a_topic_that_comes_while_a_target_waits_gets_its_ledgers)
     cr_assert_eq(group->share->target_epoch, 2);
     cr_assert(
         pset_has(&group->share->beginning, partition_of(image_topic(group_world.image, STR("a"))->id, 0)));
+    group_world_end();
+}
+
+Test(share_group, a_join_resolves_only_its_own_topics_unless_they_lack_ledgers)
+{
+    group_world_begin(1);
+    group_world_topic("t", 2);
+    const struct uuid topic = image_topic(group_world.image, STR("t"))->id;
+    struct group *group = group_make(group_world.groups, STR("g"));
+    share_group_make(group);
+    pset_add(&group->share->ready, partition_of(topic, 0));
+    pset_add(&group->share->ready, partition_of(topic, 1));
+    group_world_topic("other", 1);
+    join(group, "one", partition_of(topic, 0));
+    share_group_retarget(group, true);
+
+    struct share_member *two = join(group, "two", partition_of(topic, 1));
+    share_member_subscribed(two);
+    cr_assert(group->share->resolved && !share_group_begin_ledgers(group));
+    cr_assert(two->topics.count == 1 && two->topics.items[0].partitions == 2);
+
+    names_set(&two->names, &STR("other"), 1);
+    share_member_subscribed(two);
+    cr_assert(two->topics.count == 0 && share_group_begin_ledgers(group));
     group_world_end();
 }

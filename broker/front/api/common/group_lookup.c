@@ -5,6 +5,7 @@
 #include "broker/coordinators/group/consumer.h"
 #include "broker/coordinators/group/group.h"
 #include "broker/front/api/common/access.h"
+#include "broker/front/api/common/auto_topics.h"
 
 int16_t find_groups(struct api_common *common, struct str group_id, struct groups **groups)
 {
@@ -16,14 +17,26 @@ int16_t find_groups(struct api_common *common, struct str group_id, struct group
     return error;
 }
 
+int16_t find_groups_unless_empty(struct api_common *common, struct str group_id, struct groups **groups)
+{
+    return str_empty(group_id) ? KE_INVALID_GROUP_ID : find_groups(common, group_id, groups);
+}
+
 int16_t find_groups_of(struct api_common *common, const char *type, struct str group_id,
                        struct groups **groups)
 {
     char feature[32];
     text_join(feature, sizeof feature, str_of(type), ".version");
-    return image_feature(common->view->image, feature) < 1 ? KE_UNSUPPORTED_VERSION
-           : str_empty(group_id)                           ? KE_INVALID_GROUP_ID
-                                                           : find_groups(common, group_id, groups);
+    if (image_feature(common->view->image, feature) < 1)
+        return KE_UNSUPPORTED_VERSION;
+    return find_groups_unless_empty(common, group_id, groups);
+}
+
+void create_ledger_topic(struct api_common *common)
+{
+    struct str name = str_of(share_kind.topic);
+    if (!image_topic(common->view->image, name))
+        create_missing_topics(common, NULL, &name, 1);
 }
 
 struct found_group find_described(struct request *request, const char *type, struct str group_id)

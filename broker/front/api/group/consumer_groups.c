@@ -88,8 +88,7 @@ void handle_consumer_group_describe(struct group_api *api, struct request *reque
         if (!out->error_code)
             out->error_code = check_access(request, ACL_DESCRIBE, ACL_GROUP, out->group_id);
         if (!out->error_code)
-            out->error_code = str_empty(out->group_id) ? KE_INVALID_GROUP_ID
-                                                       : find_groups(api->common, out->group_id, &groups);
+            out->error_code = find_groups_unless_empty(api->common, out->group_id, &groups);
         const struct group *group = out->error_code ? NULL : group_find(groups, out->group_id);
         if (!out->error_code && (!group || !group->consumer)) {
             out->error_code = KE_GROUP_ID_NOT_FOUND;

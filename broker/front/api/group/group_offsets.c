@@ -65,9 +65,8 @@ static int16_t open_group(struct group_api *api, struct str group_id, const stru
     if (!coordinator_writable(groups->shard))
         return KE_COORDINATOR_NOT_AVAILABLE;
     *group = group_find(groups, group_id);
-    /* Kafka tells clients that know GROUP_ID_NOT_FOUND so, and they give up instead of joining again. */
     if (!*group && right->generation >= 0)
-        return right->old ? KE_ILLEGAL_GENERATION : KE_UNKNOWN_MEMBER_ID;
+        return right->old ? KE_ILLEGAL_GENERATION : KE_GROUP_ID_NOT_FOUND;
     if (!*group && !group_has_room(groups, group_id))
         return KE_COORDINATOR_NOT_AVAILABLE;
     if (!*group)
@@ -291,7 +290,7 @@ void handle_txn_offset_commit(struct group_api *api, struct request *request)
     if (!error)
         error = str_empty(how.txn_id) || how.producer.id < 0
                     ? KE_INVALID_REQUEST
-                    : find_groups(api->common, body->group_id, &groups);
+                    : find_groups_unless_empty(api->common, body->group_id, &groups);
     if (error || !txn_guard_needed(api->common, groups->shard->partition, how.producer, false)) {
         commit_in_txn(api, request, error);
         return;
@@ -497,8 +496,7 @@ void handle_offset_delete(struct group_api *api, struct request *request)
     struct arena *arena = &request->arena;
     struct offset_delete_response *response = wire_new(arena, offset_delete_response);
     struct groups *groups = NULL;
-    response->error_code =
-        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(api->common, body->group_id, &groups);
+    response->error_code = find_groups_unless_empty(api->common, body->group_id, &groups);
     struct group *group = response->error_code ? NULL : group_find(groups, body->group_id);
     if (!response->error_code && (!group || group->share))
         response->error_code = KE_GROUP_ID_NOT_FOUND;

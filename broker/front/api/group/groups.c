@@ -19,8 +19,7 @@ void handle_join_group(struct group_api *api, struct request *request)
     struct groups *groups;
     if (loads_first(api->common, request, COORDINATOR_GROUP, body->group_id, join_group_again))
         return;
-    int16_t error =
-        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(api->common, body->group_id, &groups);
+    int16_t error = find_groups_unless_empty(api->common, body->group_id, &groups);
     if (!error) {
         classic_join(groups, request);
         return;
@@ -36,9 +35,9 @@ void handle_sync_group(struct group_api *api, struct request *request)
 {
     const struct sync_group_request *body = request->body;
     struct groups *groups;
-    int16_t error = find_groups(api->common, body->group_id, &groups);
+    int16_t error = find_groups_unless_empty(api->common, body->group_id, &groups);
     /* From version 5 on clients must name what they believe in (KIP-559). */
-    if (!error && request->version >= 5 && (body->protocol_type.size < 0 || body->protocol_name.size < 0))
+    if (request->version >= 5 && (body->protocol_type.size < 0 || body->protocol_name.size < 0))
         error = KE_INCONSISTENT_GROUP_PROTOCOL;
     if (!error) {
         classic_sync(groups, request);
@@ -57,7 +56,7 @@ void handle_heartbeat(struct group_api *api, struct request *request)
     const struct heartbeat_request *body = request->body;
     struct heartbeat_response *response = wire_new(&request->arena, heartbeat_response);
     struct groups *groups;
-    int16_t error = find_groups(api->common, body->group_id, &groups);
+    int16_t error = find_groups_unless_empty(api->common, body->group_id, &groups);
     mark_if(error == KE_COORDINATOR_LOAD_IN_PROGRESS, "groups", "Heartbeat reaches a loading coordinator");
     /* While the shard loads nobody can be told anything about his membership, so he keeps it. */
     response->error_code = error == KE_COORDINATOR_LOAD_IN_PROGRESS ? KE_NONE
@@ -71,15 +70,12 @@ void handle_leave_group(struct group_api *api, struct request *request)
     const struct leave_group_request *body = request->body;
     struct leave_group_response *response = wire_new(&request->arena, leave_group_response);
     struct groups *groups = NULL;
-    response->error_code =
-        str_empty(body->group_id) ? KE_INVALID_GROUP_ID : find_groups(api->common, body->group_id, &groups);
+    response->error_code = find_groups_unless_empty(api->common, body->group_id, &groups);
     struct group *group = response->error_code ? NULL : group_find(groups, body->group_id);
     mark_if(!response->error_code && !coordinator_writable(groups->shard), "groups",
             "LeaveGroup reaches a coordinator that cannot write");
     if (!response->error_code && !coordinator_writable(groups->shard))
         response->error_code = KE_COORDINATOR_NOT_AVAILABLE;
-    else if (!response->error_code && !group)
-        response->error_code = KE_UNKNOWN_MEMBER_ID;
     if (response->error_code) {
         request_reply(request, response);
         return;
@@ -110,7 +106,7 @@ static void describe(const struct group *group, struct arena *arena,
                      struct describe_groups_response_group *out)
 {
     const struct classic *classic = &group->classic;
-    bool chosen = classic->state == CLASSIC_STABLE || classic->state == CLASSIC_COMPLETING;
+    bool chosen = classic->state == CLASSIC_STABLE;
     struct classic_member *member;
     int32_t count = 0;
     out->group_state = str_of(group_state(group));
@@ -294,6 +290,8 @@ void handle_delete_groups(struct group_api *api, struct request *request)
             may_quietly(request, ACL_DELETE, ACL_GROUP, name) && !find_groups(api->common, name, &groups)
                 ? group_find(groups, name)
                 : NULL;
+        if (group && group->share)
+            create_ledger_topic(api->common);
         clearing->waiting++;
         if (!group || !group->share || share_group_clear(group, NULL, change))
             clearing->waiting--;

@@ -103,7 +103,8 @@ static int16_t update_description(struct group_api *api, const description_updat
 {
     struct groups *groups;
     int16_t error = find_groups_of(api->common, "streams", update->group_id, &groups);
-    if (error == KE_INVALID_GROUP_ID || (!error && str_empty(update->member_id))) {
+    if (error == KE_INVALID_GROUP_ID ||
+        (!error && (id_is_blank(update->group_id) || id_is_blank(update->member_id)))) {
         *why = "The GroupId or the MemberId is empty or too long.";
         return KE_INVALID_REQUEST;
     }

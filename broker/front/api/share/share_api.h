@@ -46,7 +46,6 @@ void handle_describe_share_group_offsets(struct share_api *api, struct request *
 void handle_alter_share_group_offsets(struct share_api *api, struct request *request);
 void handle_delete_share_group_offsets(struct share_api *api, struct request *request);
 
-void create_ledger_topic(struct share_api *api); /* Of share groups, by the first who needs it. */
 /* Share groups' readers, in share_sessions.c. */
 void sharing_init(struct share_api *api);
 void sharing_close(struct share_api *api);

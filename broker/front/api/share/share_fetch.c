@@ -4,7 +4,9 @@
  * One request does two things at once: it ends deliveries of before, and waits for new records. It is
  * answered when what it ended is safe and there is something to give, or nothing after all that time.
  */
+#include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/net/migration.h"
+#include "broker/front/api/common/access.h"
 #include "broker/front/api/common/leader_hint.h"
 #include "broker/front/api/common/quotas.h"
 #include "broker/front/api/share/share_homes.h"
@@ -128,13 +130,34 @@ static int16_t open_session(struct share_api *api, struct request *request, stru
     return KE_NONE;
 }
 
-/* Partitions that the member gives up may be named for the sake of their last acknowledgements. */
-static void update_session(struct share_session *session, const fetch *asked)
+static bool wants_records(const fetch *asked)
 {
+    return asked->max_records > 0 && asked->max_bytes > 0;
+}
+
+/* A partition that is new to the session is in the response even without records. Errors come when it is
+ * read. */
+static void add_partition(struct share_task *task, struct share_session *session, struct uuid topic_id,
+                          int32_t index)
+{
+    size_t before = session->slots.count;
+    share_session_add(session, topic_id, index);
+    if (session->slots.count == before || !wants_records(task->request->body))
+        return;
+
+    const struct topic *topic = image_visible_topic(task->api->view->image, topic_id);
+    if (topic_partition(topic, index) && may_quietly(task->request, ACL_READ, ACL_TOPIC, str_of(topic->name)))
+        share_task_part(task, topic_id, index);
+}
+
+/* Partitions that the member gives up may be named for the sake of their last acknowledgements. */
+static void update_session(struct share_task *task, struct share_session *session)
+{
+    const fetch *asked = task->request->body;
     for (int32_t t = 0; t < asked->topics.count; t++)
         for (int32_t p = 0; p < asked->topics.items[t].partitions.count; p++)
-            share_session_add(session, asked->topics.items[t].topic_id,
-                              asked->topics.items[t].partitions.items[p].partition_index);
+            add_partition(task, session, asked->topics.items[t].topic_id,
+                          asked->topics.items[t].partitions.items[p].partition_index);
     for (int32_t t = 0; t < asked->forgotten_topics_data.count; t++)
         for (int32_t p = 0; p < asked->forgotten_topics_data.items[t].partitions.count; p++)
             share_session_remove(session, asked->forgotten_topics_data.items[t].topic_id,
@@ -185,8 +208,8 @@ void handle_share_fetch(struct share_api *api, struct request *request)
     if (asked->share_session_epoch == -1) {
         share_session_end(session);
     } else {
-        update_session(session, asked);
-        if (asked->max_records > 0 && asked->max_bytes > 0 && session->slots.count > 0) {
+        update_session(task, session);
+        if (wants_records(asked) && session->slots.count > 0) {
             session->fetch = task;
             task->session = session;
             task->waiting++;

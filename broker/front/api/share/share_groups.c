@@ -1,7 +1,6 @@
 /* share_groups.c - ShareGroupHeartbeat and ShareGroupDescribe (KIP-932). */
 #include "broker/coordinators/group/group.h"
 #include "broker/front/api/common/access.h"
-#include "broker/front/api/common/auto_topics.h"
 #include "broker/front/api/common/group_lookup.h"
 #include "broker/front/api/share/share_api.h"
 
@@ -14,13 +13,6 @@ static int16_t check_heartbeat(struct request *request)
     return body->member_id.size > SHARE_MEMBER_MAX ? KE_INVALID_REQUEST : KE_NONE;
 }
 
-void create_ledger_topic(struct share_api *api)
-{
-    struct str name = str_of(share_kind.topic);
-    if (!image_topic(api->view->image, name))
-        create_missing_topics(api->common, NULL, &name, 1);
-}
-
 void handle_share_group_heartbeat(struct share_api *api, struct request *request)
 {
     const struct share_group_heartbeat_request *body = request->body;
@@ -29,7 +21,7 @@ void handle_share_group_heartbeat(struct share_api *api, struct request *request
     if (!error)
         error = check_heartbeat(request);
     if (!error) {
-        create_ledger_topic(api);
+        create_ledger_topic(api->common);
         share_heartbeat(groups, request);
         return;
     }

@@ -372,7 +372,7 @@ void handle_alter_share_group_offsets(struct share_api *api, struct request *req
             group = group_make(groups, body->group_id);
             share_group_make(group);
         }
-        create_ledger_topic(api);
+        create_ledger_topic(api->common);
         error = share_group_move(group, stops.items, (int32_t)stops.count,
                                  (struct share_change){on_altered, request});
         if (!error)
@@ -464,6 +464,7 @@ void handle_delete_share_group_offsets(struct share_api *api, struct request *re
                                               : KE_NONE;
     if (!error) {
         list_forgotten(forgetting);
+        create_ledger_topic(api->common);
         error =
             share_group_clear(group, &forgetting->topics, (struct share_change){on_forgotten, forgetting});
         if (!error)
