@@ -2,6 +2,7 @@
 #include "broker/base/net/peer.h"
 
 #include "broker/base/net/act_as.h"
+#include "broker/base/net/due_queue.h"
 #include "broker/base/net/header.h"
 #include "broker/base/net/login.h"
 #include "broker/base/sasl/provider.h"
@@ -11,10 +12,9 @@ enum { FRAME_MAX = 256 * 1024 * 1024, RETRY_MS = 50 };
 enum { NARROW_BYTES_A_MS = 100 }; /* What a line of 1 Mbit/s carries. */
 
 struct pending {
-    struct list link; /* First. */
+    struct due_item deadline; /* First. It links the call into `waiting`. */
     struct call call;
     int32_t id;
-    int64_t deadline_ms;
     struct buf bytes; /* Not sent yet: there is no connection. */
 };
 
@@ -25,11 +25,7 @@ static struct peer *peer_of(struct stream *stream)
 
 static void arm(struct peer *peer)
 {
-    int64_t next = INT64_MAX;
-    list_each(&peer->waiting, link) {
-        int64_t deadline = ((struct pending *)(void *)link)->deadline_ms;
-        next = deadline < next ? deadline : next;
-    }
+    int64_t next = due_queue_earliest(&peer->waiting);
     if (!peer->stream.socket && peer->port && !list_empty(&peer->waiting) && peer->next_try_ms < next) {
         int64_t now = env_now(peer->env); /* A timer that is set to the past looks as if we had slept. */
         next = peer->next_try_ms > now ? peer->next_try_ms : now;
@@ -42,9 +38,10 @@ static void arm(struct peer *peer)
         timer_set(peer->timers, &peer->timer, next);
 }
 
+/* The call is the first of its list, or in none. */
 static void answer(struct pending *pending, enum err err, void *response, struct arena *arena)
 {
-    list_unlink(&pending->link);
+    list_unlink(&pending->deadline.link);
     pending->call.on_reply(pending->call.context, err, response, arena);
     buf_free(&pending->bytes);
     mem_free(pending);
@@ -166,8 +163,9 @@ static void renew_unsent(struct peer *peer)
     list_each(&peer->waiting, link) {
         struct pending *pending = (struct pending *)(void *)link;
         if (!is_sent(link))
-            pending->deadline_ms = env_now(peer->env) + pending->call.timeout_ms;
+            pending->deadline.at_ms = env_now(peer->env) + pending->call.timeout_ms;
     }
+    due_queue_refresh(&peer->waiting);
     arm(peer);
 }
 
@@ -233,8 +231,10 @@ static void drop_unwanted(struct peer *peer)
 {
     list_each_safe(&peer->waiting, link) {
         struct pending *pending = (struct pending *)(void *)link;
-        if (peer->is_wanted && !peer->is_wanted(&pending->call))
+        if (peer->is_wanted && !peer->is_wanted(&pending->call)) {
+            due_queue_remove(&peer->waiting, &pending->deadline);
             answer(pending, ERR_CLOSED, NULL, NULL);
+        }
     }
 }
 
@@ -267,10 +267,11 @@ static void note_arriving(struct peer *peer, uint64_t bytes)
     peer->arriving_ms = env_now(peer->env);
     list_each(&peer->waiting, link) {
         struct pending *pending = (struct pending *)(void *)link;
-        int64_t earned = pending->deadline_ms + (int64_t)bytes;
+        int64_t earned = pending->deadline.at_ms + (int64_t)bytes;
         int64_t most = peer->arriving_ms + pending->call.timeout_ms;
-        pending->deadline_ms = earned < most ? earned : most;
+        pending->deadline.at_ms = earned < most ? earned : most;
     }
+    due_queue_refresh(&peer->waiting);
     arm(peer);
 }
 
@@ -326,12 +327,11 @@ static void on_timer(struct timer *timer)
         lost(peer, ERR_CLOSED);
         return;
     }
-    list_each(&peer->waiting, link)
-        if (((struct pending *)(void *)link)->deadline_ms <= now) {
-            /* Answers come in order, so nothing behind it can be told apart any more. */
-            lost(peer, ERR_TIMEOUT);
-            return;
-        }
+    if (due_queue_earliest(&peer->waiting) <= now) {
+        /* Answers come in order, so nothing behind it can be told apart any more. */
+        lost(peer, ERR_TIMEOUT);
+        return;
+    }
     if (!peer->stream.socket && peer->port && !list_empty(&peer->waiting) && now >= peer->next_try_ms)
         connect_now(peer);
     arm(peer);
@@ -405,7 +405,7 @@ static struct pending *new_pending(struct peer *peer, const struct call *call, c
     wire_encode(message, call->version, request, out, NULL);
     put_be32(out->data, (uint32_t)(out->size - 4));
     pending->call.timeout_ms += (int64_t)(out->size / NARROW_BYTES_A_MS);
-    pending->deadline_ms = env_now(peer->env) + pending->call.timeout_ms;
+    pending->deadline.at_ms = env_now(peer->env) + pending->call.timeout_ms;
     return pending;
 }
 
@@ -423,7 +423,7 @@ void peer_call(struct peer *peer, const struct call *call, const void *request)
     peer->introduced = stands; /* What is asked before that need not leave. */
     if (stands && peer->login && peer->greeting == PEER_GREETED && env_now(peer->env) >= peer->greet_again_ms)
         greet(peer);
-    list_push(&peer->waiting, &pending->link);
+    due_queue_insert(&peer->waiting, &peer->waiting, &pending->deadline);
     if (stands && !peer->broken && peer->greeting == PEER_GREETED)
         send_now(peer, pending);
     begin_silence(peer, env_now(peer->env));
@@ -433,14 +433,14 @@ void peer_call(struct peer *peer, const struct call *call, const void *request)
 int64_t peer_asked_ms(const struct peer *peer)
 {
     const struct pending *oldest = (const struct pending *)(const void *)peer->waiting.next;
-    return list_empty(&peer->waiting) ? INT64_MAX : oldest->deadline_ms - oldest->call.timeout_ms;
+    return list_empty(&peer->waiting) ? INT64_MAX : oldest->deadline.at_ms - oldest->call.timeout_ms;
 }
 
 void peer_greet(struct peer *peer, const struct call *call, const void *request)
 {
     struct pending *pending = new_pending(peer, call, request);
     peer->greet_again_ms = env_now(peer->env);
-    list_push(peer->waiting.next, &pending->link); /* Before the first one. */
+    due_queue_insert(&peer->waiting, peer->waiting.next, &pending->deadline); /* Before the first one. */
     send_now(peer, pending);
     renew_unsent(peer);
 }
