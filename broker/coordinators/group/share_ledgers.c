@@ -3,11 +3,39 @@
 
 #include "common/marks.h"
 
-static void forget_ending(struct share_group *share, struct uuid topic_id)
+/* Adds a topic id to a map that serves as a set. Returns whether it is new there. */
+static bool note_topic(struct map *topics, struct uuid topic_id)
 {
-    for (size_t i = share->ending.count; i > 0; i--)
-        if (uuid_eq(share->ending.items[i - 1], topic_id))
-            vec_remove(&share->ending, i - 1);
+    return !map_put(topics, &topic_id, sizeof topic_id, topics);
+}
+
+/* It frees `topics`. */
+static void forget_ending(struct share_group *share, struct map *topics)
+{
+    size_t before = share->ending.count;
+    share->ending.count = 0;
+    for (size_t i = 0; i < before; i++)
+        if (!map_get(topics, &share->ending.items[i], sizeof(struct uuid)))
+            share->ending.items[share->ending.count++] = share->ending.items[i];
+
+    map_free(topics);
+}
+
+/* One by one, each partition would shift the rest of the set. `more` may be in any order. */
+static void add_all(struct partition_set *set, const struct partition_set *more)
+{
+    for (size_t i = 0; i < more->list.count; i++)
+        vec_push(&set->list, more->list.items[i]);
+    pset_sort(set);
+}
+
+/* Likewise. It sorts `unwanted`. */
+static void remove_all(struct partition_set *set, struct partition_set *unwanted)
+{
+    struct partition_set rest = {0};
+    pset_sort(unwanted);
+    pset_split(set, unwanted, NULL, &rest);
+    pset_take(set, &rest);
 }
 
 /* What members read and has no ledger yet. */
@@ -95,7 +123,7 @@ static void on_begun(struct share_round *round)
 {
     struct group *group = round->context;
     struct share_group *share = group->share;
-    struct partition_set stale = {0};
+    struct partition_set stale = {0}, answered = {0}, begun = {0};
     share->busy = NULL;
     share->resolved = false;
     mark_if(!coordinator_writable(group->groups->shard), "share-groups",
@@ -113,10 +141,15 @@ static void on_begun(struct share_round *round)
             pset_add(&stale, partition);
         if (stop->error == KE_FENCED_STATE_EPOCH || stop->error == KE_COORDINATOR_NOT_AVAILABLE)
             continue;
-        pset_remove(&share->beginning, partition);
+        vec_push(&answered.list, partition);
         if (!stop->error)
-            pset_add(&share->ready, partition);
+            vec_push(&begun.list, partition);
     }
+    remove_all(&share->beginning, &answered);
+    add_all(&share->ready, &begun);
+    pset_free(&answered);
+    pset_free(&begun);
+
     if (share->beginning.list.count == 0)
         pset_free(&share->firsts);
     if (stale.list.count) {
@@ -153,14 +186,16 @@ static void begin_missing(struct group *group, const struct partition_set *missi
     struct share_group *share = group->share;
     struct share_round *round =
         make_busy(group, API_INITIALIZE_SHARE_GROUP_STATE, missing->list.count, on_begun);
+    struct map topics = {0};
     list_stops(round, missing);
     for (size_t i = 0; i < missing->list.count; i++) {
         round->stops[i].start = start_of(share, missing->list.items[i]);
         pset_add(&share->beginning, missing->list.items[i]);
         if (round->stops[i].start < 0)
             pset_add(&share->firsts, missing->list.items[i]);
-        forget_ending(share, missing->list.items[i].topic_id);
+        note_topic(&topics, missing->list.items[i].topic_id);
     }
+    forget_ending(share, &topics);
     send_when_sure(round);
 }
 
@@ -228,20 +263,24 @@ static void end_change(struct share_round *round)
 static void on_moved(struct share_round *round)
 {
     struct share_group *share = ((struct group *)round->context)->share;
+    struct partition_set moved = {0};
     for (int32_t i = 0; i < round->count; i++) {
         struct group_partition partition = partition_of(round->stops[i].topic_id, round->stops[i].partition);
         mark_if(round->stops[i].error, "share-groups", "a change of a share partition's start offset fails");
-        if (round->stops[i].error)
-            continue;
-        pset_remove(&share->beginning, partition);
-        pset_add(&share->ready, partition);
+        if (!round->stops[i].error)
+            vec_push(&moved.list, partition);
     }
+
+    remove_all(&share->beginning, &moved);
+    add_all(&share->ready, &moved);
+    pset_free(&moved);
     end_change(round);
 }
 
 static void on_removed(struct share_round *round)
 {
     struct share_group *share = ((struct group *)round->context)->share;
+    struct map topics = {0};
     for (int32_t i = 0, next; i < round->count; i = next) { /* Those of a topic stand side by side. */
         bool gone = true;
         for (next = i; next < round->count && uuid_eq(round->stops[next].topic_id, round->stops[i].topic_id);
@@ -249,8 +288,9 @@ static void on_removed(struct share_round *round)
             gone &= !round->stops[next].error;
         mark_if(!gone, "share-groups", "DeleteShareGroupState fails for a topic");
         if (gone)
-            forget_ending(share, round->stops[i].topic_id);
+            note_topic(&topics, round->stops[i].topic_id);
     }
+    forget_ending(share, &topics);
     end_change(round);
 }
 
@@ -261,15 +301,21 @@ int16_t share_group_move(struct group *group, const struct share_stop *stops, in
     if (error)
         return error;
     struct share_round *round = make_busy(group, API_INITIALIZE_SHARE_GROUP_STATE, (size_t)count, on_moved);
+    struct partition_set fresh = {0};
+    struct map topics = {0};
     for (int32_t i = 0; i < count; i++) {
         struct group_partition partition = partition_of(stops[i].topic_id, stops[i].partition);
         round->stops[i].topic_id = stops[i].topic_id;
         round->stops[i].partition = stops[i].partition;
         round->stops[i].start = stops[i].start;
-        forget_ending(group->share, stops[i].topic_id);
+        note_topic(&topics, stops[i].topic_id);
         if (!pset_has(&group->share->ready, partition))
-            pset_add(&group->share->beginning, partition);
+            vec_push(&fresh.list, partition);
     }
+
+    forget_ending(group->share, &topics);
+    add_all(&group->share->beginning, &fresh);
+    pset_free(&fresh);
     begin_change(round, change);
     return KE_NONE;
 }
@@ -286,13 +332,26 @@ static void collect(const struct group *group, const struct map *topics, struct 
     for (size_t s = 0; s < countof(sets); s++)
         for (size_t i = 0; i < sets[s]->list.count; i++)
             if (is_meant(topics, sets[s]->list.items[i].topic_id))
-                pset_add(partitions, sets[s]->list.items[i]);
+                vec_push(&partitions->list, sets[s]->list.items[i]);
     for (size_t i = 0; i < share->ending.count; i++) { /* An earlier attempt did not get to its end. */
         const struct topic *topic =
             image_topic_by_id(coordinators_of(group->groups)->settings->image, share->ending.items[i]);
         for (int32_t p = 0; topic && is_meant(topics, topic->id) && p < topic->partition_count; p++)
-            pset_add(partitions, partition_of(topic->id, p));
+            vec_push(&partitions->list, partition_of(topic->id, p));
     }
+    pset_sort(partitions);
+}
+
+static void add_ending(struct share_group *share, const struct partition_set *partitions)
+{
+    struct map topics = {0};
+    for (size_t i = 0; i < share->ending.count; i++)
+        note_topic(&topics, share->ending.items[i]);
+
+    for (size_t i = 0; i < partitions->list.count; i++)
+        if (note_topic(&topics, partitions->list.items[i].topic_id))
+            vec_push(&share->ending, partitions->list.items[i].topic_id);
+    map_free(&topics);
 }
 
 int16_t share_group_clear(struct group *group, const struct map *topics, struct share_change change)
@@ -308,13 +367,9 @@ int16_t share_group_clear(struct group *group, const struct map *topics, struct 
     collect(group, topics, &partitions);
     if (partitions.list.count == 0)
         return KE_UNKNOWN_TOPIC_OR_PARTITION;
-    for (size_t i = 0; i < partitions.list.count; i++) {
-        struct group_partition partition = partitions.list.items[i];
-        if (!uuid_is_among(partition.topic_id, share->ending.items, share->ending.count))
-            vec_push(&share->ending, partition.topic_id);
-        pset_remove(&share->ready, partition);
-        pset_remove(&share->beginning, partition);
-    }
+    add_ending(share, &partitions);
+    remove_all(&share->ready, &partitions);
+    remove_all(&share->beginning, &partitions);
     struct share_round *round =
         make_busy(group, API_DELETE_SHARE_GROUP_STATE, partitions.list.count, on_removed);
     list_stops(round, &partitions);
@@ -327,7 +382,7 @@ int16_t share_group_clear(struct group *group, const struct map *topics, struct 
 
 static void add_topic(struct group *group, struct map *seen, struct uuid id)
 {
-    if (!map_put(seen, &id, sizeof id, group))
+    if (note_topic(seen, id))
         vec_push(&group->share->topics, ((struct indexed_topic){.group = group, .id = id}));
 }
 
