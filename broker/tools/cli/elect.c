@@ -65,19 +65,26 @@ static const char *find_misuse(const struct args *args)
     return NULL;
 }
 
-static void name_partitions(const struct args *args, struct routes *routes, const char *name,
-                            struct arena *arena, struct elect_leaders_request_topic_partition *asked)
+/* Those of --partition; without it, none. */
+static void read_partitions(const struct args *args, struct arena *arena,
+                            struct elect_leaders_request_topic_partition *asked)
 {
-    int32_t named = count_values(args, "--partition");
-    int32_t count = named ? named : routes_find(routes, name, false)->count;
-    asked->topic = str_of(name);
-    asked->partitions.items = arena_alloc(arena, (size_t)count * sizeof(int32_t));
-    asked->partitions.count = count;
+    asked->partitions.count = count_values(args, "--partition");
+    asked->partitions.items = arena_alloc(arena, (size_t)asked->partitions.count * sizeof(int32_t));
 
     int at = 0;
-    for (int32_t i = 0; i < count; i++)
+    for (int32_t i = 0; i < asked->partitions.count; i++)
         asked->partitions.items[i] =
-            named ? (int32_t)arg_number("--partition", arg_next(args, "--partition", &at), 0, INT32_MAX) : i;
+            (int32_t)arg_number("--partition", arg_next(args, "--partition", &at), 0, INT32_MAX);
+}
+
+static void name_all_partitions(const struct routed_topic *topic, struct arena *arena,
+                                struct elect_leaders_request_topic_partition *asked)
+{
+    asked->partitions.count = topic->count;
+    asked->partitions.items = arena_alloc(arena, (size_t)topic->count * sizeof(int32_t));
+    for (int32_t i = 0; i < topic->count; i++)
+        asked->partitions.items[i] = i;
 }
 
 static void name_topics(const struct args *args, struct client *client, struct arena *arena,
@@ -92,9 +99,18 @@ static void name_topics(const struct args *args, struct client *client, struct a
     routes_init(&routes, client);
     routes.needs_no_leaders = true;
     wire_array(arena, &request->topic_partitions, elect_leaders_request_topic_partition, count);
+    struct elect_leaders_request_topic_partition named = {0};
+    read_partitions(args, arena, &named);
+
     int at = 0;
-    for (int32_t i = 0; i < count; i++)
-        name_partitions(args, &routes, arg_operand(args, &at), arena, &request->topic_partitions.items[i]);
+    for (int32_t i = 0; i < count; i++) {
+        struct elect_leaders_request_topic_partition *asked = &request->topic_partitions.items[i];
+        const char *name = arg_operand(args, &at);
+        *asked = named;
+        asked->topic = str_of(name);
+        if (named.partitions.count == 0)
+            name_all_partitions(routes_find(&routes, name, false), arena, asked);
+    }
     routes_free(&routes);
 }
 

@@ -127,15 +127,6 @@ int cli_token_list(const struct args *args)
 
 /* ---- renew and expire ---- */
 
-/* Brokers want to hear the HMAC, which nobody likes to type. */
-static const token *find(const struct describe_delegation_token_response *all, struct str id)
-{
-    for (int32_t i = 0; i < all->tokens.count; i++)
-        if (str_eq(all->tokens.items[i].token_id, id))
-            return &all->tokens.items[i];
-    return NULL;
-}
-
 struct change {
     int16_t key;
     int64_t by_ms;
@@ -166,8 +157,14 @@ static int change_all(const struct args *args, struct change change)
     const struct describe_delegation_token_response *all = describe(client, NULL, &arena);
     const char *id;
     int status = all == NULL;
+
+    /* Brokers want to hear the HMAC, which nobody likes to type. */
+    struct map by_id = {0};
+    for (int32_t i = 0; all && i < all->tokens.count; i++)
+        map_put_str(&by_id, all->tokens.items[i].token_id, &all->tokens.items[i]);
+
     for (int at = 0; all && (id = arg_operand(args, &at));) {
-        const token *one = find(all, str_of(id));
+        const token *one = map_get_str(&by_id, str_of(id));
         int64_t expires_ms;
         int16_t error =
             one ? change_one(client, &change, one->hmac, &arena, &expires_ms) : KE_DELEGATION_TOKEN_NOT_FOUND;
@@ -179,6 +176,7 @@ static int change_all(const struct args *args, struct change change)
         put_time(&table, expires_ms);
     }
     table_print(&table);
+    map_free(&by_id);
     arena_free(&arena);
     client_close(client);
     return status;

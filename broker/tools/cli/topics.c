@@ -10,34 +10,46 @@
 
 #include <stdio.h>
 
+/* false: one of them is wrong, which is printed. */
+static bool read_topic_options(const struct args *args, struct arena *arena,
+                               struct create_topics_request_topic *topic)
+{
+    const char *setting;
+    topic->num_partitions = (int32_t)arg_int(args, "--partitions", -1, 1, 1000000);
+    topic->replication_factor = (int16_t)arg_int(args, "--replication-factor", -1, 1, 12);
+    wire_array(arena, &topic->configs, create_topics_request_config, args->argc);
+    topic->configs.count = 0;
+
+    for (int at = 0; (setting = arg_next(args, "--config", &at));) {
+        const char *equals = strchr(setting, '=');
+        if (!equals) {
+            fprintf(stderr, "cairn: --config must be NAME=VALUE, not %s\n", setting);
+            return false;
+        }
+
+        struct create_topics_request_config *config = &topic->configs.items[topic->configs.count++];
+        config->name = (struct str){setting, (int32_t)(equals - setting)};
+        config->value = str_of(equals + 1);
+    }
+    return true;
+}
+
 int cli_topic_create(const struct args *args)
 {
     struct arena arena = {0};
     struct create_topics_request *request = wire_new(&arena, create_topics_request);
-    const char *text;
-    int32_t configs = 0;
-    for (int at = 0; arg_next(args, "--config", &at);)
-        configs++;
-    for (int at = 0; arg_operand(args, &at);)
-        request->topics.count++;
-    wire_array(&arena, &request->topics, create_topics_request_topic, request->topics.count);
-    for (int at = 0, i = 0; (text = arg_operand(args, &at)); i++) {
-        struct create_topics_request_topic *topic = &request->topics.items[i];
-        topic->name = str_of(text);
-        topic->num_partitions = (int32_t)arg_int(args, "--partitions", -1, 1, 1000000);
-        topic->replication_factor = (int16_t)arg_int(args, "--replication-factor", -1, 1, 12);
-        wire_array(&arena, &topic->configs, create_topics_request_config, configs);
-        const char *setting;
-        for (int c = 0, n = 0; (setting = arg_next(args, "--config", &c)); n++) {
-            const char *equals = strchr(setting, '=');
-            if (!equals) {
-                fprintf(stderr, "cairn: --config must be NAME=VALUE, not %s\n", setting);
-                return 2;
-            }
-            topic->configs.items[n].name = (struct str){setting, (int32_t)(equals - setting)};
-            topic->configs.items[n].value = str_of(equals + 1);
-        }
+    struct create_topics_request_topic common = {0};
+    const char *name;
+    if (!read_topic_options(args, &arena, &common))
+        return 2;
+
+    wire_array(&arena, &request->topics, create_topics_request_topic, args->argc);
+    request->topics.count = 0;
+    for (int at = 0; (name = arg_operand(args, &at));) {
+        common.name = str_of(name);
+        request->topics.items[request->topics.count++] = common;
     }
+
     struct client *client = client_open(args);
     struct create_topics_response *response =
         client_must_ask(client, ANY_BROKER, API_CREATE_TOPICS, 7, request, &arena);
@@ -144,20 +156,12 @@ int cli_topic_describe(const struct args *args)
     return print_topics(args, &table, describe_one);
 }
 
-/* The answer does not repeat it. */
-static int32_t count_asked(const struct create_partitions_request *request, struct str name)
-{
-    for (int32_t i = 0; i < request->topics.count; i++)
-        if (str_eq(request->topics.items[i].name, name))
-            return request->topics.items[i].count;
-    return -1;
-}
-
 int cli_topic_add(const struct args *args)
 {
     struct arena arena = {0};
     struct table table = table_of(args, "topic partitions");
     struct create_partitions_request *request = wire_new(&arena, create_partitions_request);
+    struct map asked = {0}; /* Name -> its part of the request. */
     int32_t more = (int32_t)arg_int(args, "--count", 1, 1, 1000000);
     struct client *client = client_open(args);
     struct routes routes;
@@ -172,6 +176,7 @@ int cli_topic_add(const struct args *args)
         topic->name = str_of(name);
         topic->count = routes_find(&routes, name, false)->count + more;
         topic->assignments.count = -1;
+        map_put_str(&asked, topic->name, topic);
     }
     const struct create_partitions_response *response =
         client_must_ask(client, ANY_BROKER, API_CREATE_PARTITIONS, 3, request, &arena);
@@ -182,9 +187,11 @@ int cli_topic_add(const struct args *args)
         if (result->error_code)
             continue;
         table_text(&table, result->name);
-        table_int(&table, count_asked(request, result->name));
+        const struct create_partitions_request_topic *topic = map_get_str(&asked, result->name);
+        table_int(&table, topic ? topic->count : -1);
     }
     table_print_if_json(&table);
+    map_free(&asked);
     routes_free(&routes);
     client_close(client);
     arena_free(&arena);

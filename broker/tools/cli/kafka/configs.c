@@ -356,11 +356,16 @@ static struct names list_names(struct config_command *command, size_t kind)
         &admin->arena, ((size_t)names.count + (size_t)response->config_resources.count + 1) * sizeof *items);
     memcpy(items, names.items ? names.items : items, (size_t)names.count * sizeof *items);
     names.items = items;
+
+    struct map seen = {0};
+    for (int32_t i = 0; i < names.count; i++)
+        map_put_str(&seen, names.items[i], items);
     for (int32_t i = 0; i < response->config_resources.count; i++) {
         struct str name = response->config_resources.items[i].resource_name;
-        if (!names_have(&names, name))
+        if (!map_put_str(&seen, name, items))
             names.items[names.count++] = name;
     }
+    map_free(&seen);
     return names;
 }
 

@@ -12,19 +12,26 @@ static const struct flag flags[] = {FLAG_BOOTSTRAP,
                                     {"broker-list", "ID,...", "Only these brokers"},
                                     {0}};
 
-static bool is_listed(const char *list, struct str word)
+/* The words of an option with commas, as the keys of a map. */
+static struct map words_of(const char *list)
 {
-    for (const char *at = list; *at; at += strspn(at, ",")) {
+    struct map words = {0};
+    for (const char *at = list ? list + strspn(list, ",") : ""; *at; at += strspn(at, ",")) {
         size_t size = strcspn(at, ",");
-        if (str_eq((struct str){at, (int32_t)size}, word))
-            return true;
+        map_put(&words, at, size, (void *)list);
         at += size;
     }
-    return !list[strspn(list, ",")];
+    return words;
+}
+
+/* An empty list stands for all. */
+static bool is_listed(const struct map *words, struct str word)
+{
+    return words->count == 0 || map_get_str(words, word);
 }
 
 static void print_directory(struct admin *admin, const struct describe_log_dirs_response_result *directory,
-                            const char *topics)
+                            const struct map *topics)
 {
     struct buf out = {0};
     const char *comma = "";
@@ -77,11 +84,12 @@ static void check_brokers(struct admin *admin, const char *brokers)
 static int run(struct opts *opts)
 {
     struct admin admin;
-    const char *topics = opts_text(opts, "topic-list"), *list = opts_text(opts, "broker-list");
+    const char *list = opts_text(opts, "broker-list");
     opts_need(opts, "bootstrap-server");
     opts_need(opts, "describe");
     admin_open(&admin, opts);
     check_brokers(&admin, list ? list : "");
+    struct map topics = words_of(opts_text(opts, "topic-list")), brokers = words_of(list);
     struct describe_log_dirs_request *request = wire_new(&admin.arena, describe_log_dirs_request);
     request->topics.count = -1;
     puts("Querying brokers for log directories information");
@@ -89,7 +97,7 @@ static int run(struct opts *opts)
     VEC(int32_t) ids = {0};
     for (int32_t i = 0; i < admin.cluster->brokers.count; i++) {
         int32_t id = admin.cluster->brokers.items[i].broker_id;
-        if (!is_listed(list ? list : "", arena_printf(&admin.arena, "%d", id)))
+        if (!is_listed(&brokers, arena_printf(&admin.arena, "%d", id)))
             continue;
         vec_push(&ids, id);
         vec_push(&answers, admin_ask(&admin, id, API_DESCRIBE_LOG_DIRS, 4, request));
@@ -102,11 +110,13 @@ static int run(struct opts *opts)
         printf("%s{\"broker\":%d,\"logDirs\":[", i ? "," : "", ids.items[i]);
         for (int32_t d = 0; d < answers.items[i]->results.count; d++) {
             printf("%s", d ? "," : "");
-            print_directory(&admin, &answers.items[i]->results.items[d], topics ? topics : "");
+            print_directory(&admin, &answers.items[i]->results.items[d], &topics);
         }
         printf("]}");
     }
     printf("],\"version\":1}\n");
+    map_free(&topics);
+    map_free(&brokers);
     vec_free(&ids);
     vec_free(&answers);
     admin_close(&admin);

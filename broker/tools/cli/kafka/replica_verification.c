@@ -234,9 +234,8 @@ static void choose(struct verification *verification)
     struct places *places = &verification->places;
     const struct metadata_response *known = admin_topics(admin);
     struct names names = admin_select(admin, known, opts_text(admin->opts, "topics-include"), true);
-    for (int32_t t = 0; t < known->topics.count; t++)
-        if (names_have(&names, known->topics.items[t].name))
-            places_add_topic(places, &known->topics.items[t]);
+    for (int32_t t = 0; t < names.count; t++)
+        places_add_topic(places, admin_find_topic(known, names.items[t]));
     if (!places->items.count)
         opts_fail(admin->opts, "No topics found. [topics-include] if specified, is either filtering out all "
                                "topics or there is no topic.");
@@ -244,9 +243,9 @@ static void choose(struct verification *verification)
     verification->all = arena_zalloc(&admin->arena, places->items.count * sizeof *verification->all);
     for (size_t i = 0; i < places->items.count; i++)
         verification->all[i].place = &places->items.items[i];
-    for (int32_t t = 0; t < known->topics.count; t++) {
-        const struct metadata_response_topic *topic = &known->topics.items[t];
-        for (int32_t p = 0; names_have(&names, topic->name) && p < topic->partitions.count; p++)
+    for (int32_t t = 0; t < names.count; t++) {
+        const struct metadata_response_topic *topic = admin_find_topic(known, names.items[t]);
+        for (int32_t p = 0; p < topic->partitions.count; p++)
             watch(verification, topic->name, &topic->partitions.items[p]);
     }
 }

@@ -249,10 +249,9 @@ static void delete_offsets(struct admin *admin)
 static void reset(struct admin *admin)
 {
     const struct metadata_response *all = admin_topics(admin);
-    struct names names = admin_select(admin, all, NULL, true);
     const char *topic;
     for (int at = 0; (topic = opts_next(admin->opts, "topic", &at));)
-        if (!strchr(topic, ':') && !names_have(&names, str_of(topic)))
+        if (!strchr(topic, ':') && !admin_find_topic(all, str_of(topic)))
             opts_fail(admin->opts, "%.*s", STR_ARG(explain(KE_UNKNOWN_TOPIC_OR_PARTITION, STR_NULL)));
     groups_reset(admin, "share");
 }
