@@ -295,7 +295,7 @@ def test_the_doctor_sees_readers_that_fall_behind(clusters):
     writer.finish()
     cluster.run("group", "describe", "slow")  # Then there is a coordinator.
     wait_for(lambda: heartbeat(cluster.nodes[1], "slow", "m", 0, names=[packed("t")]) == 0, "a member")
-    assert commit(cluster.nodes[1], "slow", "m", 1, "t") == 0
+    assert commit(cluster.nodes[1], "slow", "m", 2, "t") == 0
     found = cluster.run("doctor", "-o", "json")
     finding, = json.loads(found.stdout)
     minutes, = re.fullmatch(r"group slow has a lag of (\d+) minutes in t-0 \(2 records\)", finding["finding"]).groups()
