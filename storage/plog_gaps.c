@@ -156,7 +156,7 @@ enum err plog_find_gaps(struct plog *log, const struct plog_how *how, bool has_g
                       "file=%s/%s", log->dir, plog_gaps_name);
             err = accept_gaps(log, INT64_MAX, false);
         }
-    } else if (!err && !has_digests && log->segments.count > 1) {
+    } else if (!err && !has_digests && !log->lacks_segments && log->segments.count > 1) {
         err = accept_gaps(log, how->clean ? INT64_MAX : how->recovery_point, false);
     }
     return err ? err : plog_limit_gaps(log, plog_active(log)->base);

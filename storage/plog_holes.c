@@ -82,27 +82,32 @@ static int64_t former_start(const struct plog *log, const struct plog_how *how)
     return is_known && start < base ? start : -1;
 }
 
-/* The digest only says where to look, since it may be out of date. A copy keeps no descriptor open. */
+/*
+ * The digest only says where to look, since it may be out of date, or gone with the power. A log that is
+ * known to lack segments looks at all. A copy keeps no descriptor open.
+ */
 static int64_t early_end(const struct plog *log, size_t number)
 {
     const struct segment *segment = log->segments.items[number];
     struct segment *copy = segment_new(log->disk, log->dir, segment->base);
     copy->size = segment->size;
     int64_t end = segment_digested_end(copy), next = segment->base;
-    bool is_early = end > segment->base && end < log->segments.items[number + 1]->base;
+    int64_t following = log->segments.items[number + 1]->base;
+    bool is_early = false;
 
-    if (is_early) {
+    if (log->lacks_segments || (end > segment->base && end < following)) {
         struct batch_scan scan;
         struct record_batch batch;
         enum err err = segment_scan(copy, INT64_MAX, log->config.index_interval_bytes, false, &scan);
         while (!err && !(err = scan_next(&scan, &batch)))
             next = batch_next_offset(&batch);
-        is_early = err == ERR_RANGE && scan.pos == segment->size && next == end;
+        bool is_whole = err == ERR_RANGE && scan.pos == segment->size && (next == end || end < 0);
+        is_early = is_whole && next > segment->base && next < following;
         scan_free(&scan);
     }
 
     segment_free(copy);
-    return is_early ? end : -1;
+    return is_early ? next : -1;
 }
 
 enum err plog_mark_holes(struct plog *log, const struct plog_how *how)

@@ -120,6 +120,42 @@ Test(segment_range, any_removed_segment_is_noticed_without_a_checkpoint)
     }
 }
 
+/* Digests are not synced, so a power failure may take any of them. */
+Test(segment_range, a_removed_flushed_segment_is_a_hole_without_digests)
+{
+    enum { SEGMENTS = 4, REMOVED = 2 };
+    for (int run = 0; run < 4; run++) {
+        struct disk *disk = disk_begin(1);
+        struct plog *log;
+        cr_assert_eq(open_unchecked(disk, &log), OK);
+        while (log->segments.count < SEGMENTS)
+            cr_assert_eq(append(log, 1), OK);
+        cr_assert_eq(plog_flush_now(log, true), OK);
+
+        bool keeps_first_digest = run & 1;
+        for (size_t i = keeps_first_digest; i + 1 < SEGMENTS; i++) {
+            char path[SEGMENT_PATH_MAX];
+            segment_path(log->segments.items[i], ".digest", path);
+            cr_assert_eq(disk->ops->remove(disk, path), OK);
+        }
+        int64_t base = log->segments.items[REMOVED]->base;
+        struct plog_how how = {.disk = disk,
+                               .logger = &quiet,
+                               .dir = "/t-0",
+                               .config = &config,
+                               .recovery_point = log->end_offset,
+                               .keeps_range = true};
+        remove_segment(log->segments.items[REMOVED], run & 2 ? SEGMENT_FILES : 1);
+        plog_close(log);
+
+        cr_assert_eq(plog_open(&how, &log), OK, "run %d", run);
+        cr_expect(plog_is_hole(log, REMOVED) && log->segments.items[REMOVED]->base == base, "run %d", run);
+        cr_expect_eq(log->gaps_end, 0, "run %d", run);
+        plog_close(log);
+        disk_end();
+    }
+}
+
 Test(segment_range, a_segment_that_the_name_lacks_does_not_hide_a_removed_one)
 {
     enum { SEGMENTS = 5 };
