@@ -152,11 +152,21 @@ void partition_salvage(struct partition *partition)
               (long long)partition->log->end_offset);
 }
 
+/* No blank replica is elected while this one may have records, so this one has to be electable. */
+static bool are_others_blank(const struct meta_partition *state, int32_t self)
+{
+    for (int32_t i = 0; i < state->replicas.count; i++)
+        if (state->replicas.ids[i] != self && !ids_has(&state->blank, state->replicas.ids[i]))
+            return false;
+    return true;
+}
+
 bool partition_is_unreadable(const struct partition *partition)
 {
     const struct meta_partition *state = &partition->state;
+    int32_t self = partition->replicas->node_id;
     return !partition->log && partition->damaged && !partition->dir->failed &&
-           (state->replicas.count == 1 || meta_counts_on(state, partition->replicas->node_id));
+           (meta_counts_on(state, self) || are_others_blank(state, self));
 }
 
 bool partition_damage_is_news(const struct partition *partition)

@@ -202,6 +202,31 @@ static void take_elected(const void *body)
     told = response->replica_election_results.items[0].partition_result.items[0].error_code;
 }
 
+static void elect_uncleanly(void)
+{
+    struct elect_leaders_request_topic_partition topic = {STR("t"), {(int32_t[]){0}, 1}};
+    lab_ask(1, API_ELECT_LEADERS, 2, &(struct elect_leaders_request){1, {&topic, 1}, 1000}, take_elected);
+    cr_assert_eq(told, KE_NONE);
+    lab_wait_ms(1000);
+}
+
+Test(replica, a_corrupt_log_outside_the_isr_can_be_elected_when_the_others_are_blank)
+{
+    lab_begin_with(3, "min.insync.replicas=1\n");
+    create((int32_t[]){2, 3}, 2);
+    produce(2, 10, NOW_MS);
+    lab_stop(3);
+    lab_file(3, log_path)->size /= 2;
+    lab_stop(2);
+    cr_assert_eq(lab_disk(2)->ops->rename(lab_disk(2), "/data/t-0", "/data/gone"), OK);
+    lab_start(3);
+    lab_start(2);
+    lab_wait_ms(5000);
+    elect_uncleanly();
+    cr_expect_eq(offset_of(3, -1), 5);
+    lab_end();
+}
+
 /* There is no other replica, and somebody says that what is left will do. */
 Test(replica, an_operator_goes_on_with_what_is_left_of_a_damaged_log)
 {
@@ -211,14 +236,7 @@ Test(replica, an_operator_goes_on_with_what_is_left_of_a_damaged_log)
             lab_stop(1);
             lab_start(1);
         }
-        int32_t index = 0;
-        struct elect_leaders_request_topic_partition topic = {STR("t"), {&index, 1}};
-        lab_ask(1, API_ELECT_LEADERS, 2,
-                &(struct elect_leaders_request){
-                    .election_type = 1, .topic_partitions = {&topic, 1}, .timeout_ms = 1000},
-                take_elected);
-        cr_assert_eq(told, KE_NONE);
-        lab_wait_ms(1000);
+        elect_uncleanly();
         cr_expect_eq(offset_of(1, -1), 2);
         produce(1, 3, NOW_MS);
         lab_kill(1);
