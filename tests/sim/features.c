@@ -70,6 +70,10 @@ static const struct {
     [WITH_FAULTY_SOURCE] = {"faulty-source", 60, BIT(RARE_PATHS) | BIT(MIRROR)},
     [WITH_LOST_OBJECTS] = {"lost-objects", 70, BIT(RARE_PATHS) | BIT(BACKUP)},
     [WITH_BACKUP_READS] = {"backup-reads", 70, BIT(RARE_PATHS) | BIT(BACKUP)},
+    [WITH_BROKEN_LOGS] = {"broken-logs", 60, BIT(RARE_PATHS)},
+    [WITH_LOST_TAILS] = {"lost-tails", 80, BIT(RARE_PATHS)},
+    [WITH_REWRITTEN_BATCHES] = {"rewritten-batches", 40, BIT(RARE_PATHS)},
+    [WITH_GUARDS] = {"guards", 50, BIT(RARE_PATHS)},
 };
 
 /* These features only make others meet, which by their own chances would seldom be in one seed. */
@@ -92,7 +96,7 @@ static const struct {
     {BIT(ORDINARY),
      BIT(WRONG_VOLUMES) | BIT(CLONED_NODE) | BIT(DIFFERING_FILE) | BIT(WRONG_CLOCK) | BIT(BIT_ROT) |
          BIT(FULL_DISKS) | BIT(UNCLEAN_ELECTIONS) | BIT(SCRIPTED_FAULTS) | BIT(DISK_ERRORS) |
-         BIT(LOST_FILES) | BIT(FAULTY_SOURCE),
+         BIT(LOST_FILES) | BIT(FAULTY_SOURCE) | BIT(BROKEN_LOGS) | BIT(LOST_TAILS) | BIT(GUARDS),
      true},
 };
 
@@ -112,6 +116,10 @@ static const uint64_t chosen_streams[SIM_FEATURES] = {
     [WITH_FAULTY_SOURCE] = 0x7a7e005,
     [WITH_LOST_OBJECTS] = 0x7a7e006,
     [WITH_BACKUP_READS] = 0x7a7e007,
+    [WITH_BROKEN_LOGS] = 0x7a7e008,
+    [WITH_LOST_TAILS] = 0x7a7e009,
+    [WITH_REWRITTEN_BATCHES] = 0x7a7e00a,
+    [WITH_GUARDS] = 0x7a7e00b,
 };
 
 static uint64_t with_whole(int feature)

@@ -13,6 +13,10 @@ const struct inode *log_segment_inode(const struct sim_disk *disk, const struct 
 
 const struct buf *log_segment_bytes(const struct sim_disk *disk, const struct segment *segment)
 {
+    const struct buf *intact = rot_stand_in(disk, segment);
+    if (intact)
+        return intact;
+
     const struct inode *inode = log_segment_inode(disk, segment);
     return inode ? &inode->cache : NULL;
 }
@@ -44,10 +48,15 @@ bool log_walk_next(struct log_walk *walk)
 {
     for (; walk->segment < walk->log->segments.count; walk->segment++, walk->pos = 0, walk->bytes = NULL) {
         const struct segment *segment = walk->log->segments.items[walk->segment];
-        const struct buf *bytes = walk->bytes ? walk->bytes : log_segment_bytes(walk->disk, segment);
-        walk->bytes = bytes;
-        if (!bytes || walk->pos >= segment->size || segment->size > (int64_t)bytes->size ||
-            batch_view(bytes->data + walk->pos, (size_t)(segment->size - walk->pos), &walk->batch))
+        if (!walk->bytes) {
+            walk->bytes = log_segment_bytes(walk->disk, segment);
+            walk->is_stand_in = rot_stand_in(walk->disk, segment) != NULL;
+        }
+
+        const struct buf *bytes = walk->bytes;
+        int64_t size = walk->is_stand_in ? (int64_t)bytes->size : segment->size;
+        if (!bytes || walk->pos >= size || size > (int64_t)bytes->size ||
+            batch_view(bytes->data + walk->pos, (size_t)(size - walk->pos), &walk->batch))
             continue;
         walk->pos += walk->batch.size;
         return true;

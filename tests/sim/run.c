@@ -273,6 +273,7 @@ static void do_mischief(struct world *world)
     if (!ordinary_is_on(world))
         spoil_and_haunt(world);
     lost_files_ending(world, get_well);
+    broken_logs_ending(world, get_well);
     if (late_reregister(world))
         get_well(world);
     mistakes_ending(world, get_well);
@@ -285,6 +286,8 @@ static void do_mischief(struct world *world)
     backup_ending(world, get_well);
     doctor_check(world);
     truncation_run(world);
+    table_shared_ending(world, get_well);
+    last_losses_ending(world, get_well);
 }
 
 /* An operator wants to know why something does not work. What has gone by itself needs no words. */
@@ -384,7 +387,10 @@ static void run_script(struct world *parent, const struct script *script, struct
     script_perform(world, get_well);
     result->hash ^= world->hash;
     result->simulated_us += world->now_us;
-    result->exercised |= FEATURE_BIT(WITH_SCRIPTED_FAULTS);
+    if (plan_has(&world->plan, WITH_GUARDS))
+        result->exercised |= FEATURE_BIT(WITH_RARE_PATHS) | FEATURE_BIT(WITH_GUARDS);
+    else
+        result->exercised |= FEATURE_BIT(WITH_SCRIPTED_FAULTS);
 
     end_world(world);
     mem_free(world);

@@ -18,6 +18,7 @@
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/node/mistakes.h"
 #include "tests/sim/quorum/quorum.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/registry/schemas.h"
 #include "tests/sim/replica/acks1.h"
 #include "tests/sim/replica/commits.h"
@@ -215,12 +216,14 @@ static void extend(struct world *world, struct history *history, int64_t start_o
 {
     if (history == &world->truth->metadata)
         brokers_note(world, batch);
+    rewritten_check(world, history, batch);
     writer_committed(world, history->place, batch);
     note_producer(world, history, start_offset, batch);
     vec_push(&history->batches, ((struct committed){.base = batch->base_offset,
                                                     .next = batch_next_offset(batch),
                                                     .epoch = batch->leader_epoch,
                                                     .crc = batch->crc,
+                                                    .sent_crc = rewritten_sent_crc(world, batch),
                                                     .max_timestamp = batch->max_timestamp,
                                                     .is_marker = batch->attributes & BATCH_CONTROL}));
     history->end = batch_next_offset(batch);
@@ -530,7 +533,8 @@ static bool check_batch(const struct world *world, const struct history *history
         world_fail(world, invariant, "%s: %s up to %lld, and %lld are committed", name, who,
                    (long long)batch->next, history ? (long long)history->end : 0);
     const struct committed *known = find_committed(history, batch->base);
-    if (known->base != batch->base || known->next != batch->next || known->crc != batch->crc)
+    bool is_same = batch->sent_crc ? known->sent_crc == batch->sent_crc : known->crc == batch->crc;
+    if (known->base != batch->base || known->next != batch->next || !is_same)
         world_fail(world, invariant, "%s: %s other records at %lld than are committed there", name, who,
                    (long long)batch->base);
     return true;
@@ -539,8 +543,12 @@ static bool check_batch(const struct world *world, const struct history *history
 void truth_acknowledged(struct world *world, struct place place, int64_t base,
                         const struct record_batch *batch)
 {
-    struct promise promise = {
-        place, {.base = base, .next = base + batch->last_offset_delta + 1, .epoch = -1, .crc = batch->crc}};
+    struct promise promise = {place,
+                              {.base = base,
+                               .next = base + batch->last_offset_delta + 1,
+                               .epoch = -1,
+                               .crc = batch->crc,
+                               .sent_crc = rewritten_sent_crc(world, batch)}};
     const struct history *history = find_history(world, place.topic_id, place.index);
     if (!check_batch(world, history, &promise.batch, "P1", "a producer was promised records"))
         vec_push(&world->truth->promises, promise);
@@ -583,17 +591,4 @@ void truth_told(struct world *world, struct place place, int64_t end, const char
         world_fail(world, "P5", "%s is told that %lld records of %s are committed, and %lld are", who,
                    (long long)end, history ? history->name : "an unknown partition",
                    history ? (long long)history->end : 0);
-}
-
-int32_t truth_leader(const struct world *world, struct place place)
-{
-    const struct history *history = find_history(world, place.topic_id, place.index);
-    return history && history->leaders.count ? vec_last(&history->leaders) : 0;
-}
-
-bool truth_leads_firmly(const struct world *world, struct place place)
-{
-    const struct history *history = find_history(world, place.topic_id, place.index);
-    return history && history->batches.count &&
-           (size_t)vec_last(&history->batches).epoch + 1 == history->leaders.count;
 }

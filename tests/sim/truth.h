@@ -31,9 +31,11 @@ struct committed { /* One batch: all replicas have it. */
     int64_t base, next;
     int32_t epoch;
     uint32_t crc;
+    uint32_t sent_crc; /* See rewritten_sent_crc(). */
     int64_t max_timestamp;
-    enum fate fate;      /* What became of its transaction. */
-    int64_t producer_id; /* Of one with a transaction. */
+    enum fate fate;        /* What became of its transaction. */
+    int64_t producer_id;   /* Of one with a transaction. */
+    int64_t marker_offset; /* Where that has ended; 0: it has not, or there is none. */
     bool is_marker;
 };
 
@@ -86,6 +88,11 @@ struct spot { /* Where a bit has flipped, and not been mended yet; machine 0: no
     const struct inode *file; /* Of a partition's batch; NULL: it was something else, or is cut away. */
     size_t pos;
     uint8_t header[BATCH_HEADER]; /* No bit flips in that. */
+
+    /* Of a closed segment that has lost its file or has a corrupt header; see rot_stand_in(). */
+    const struct inode *intact; /* A copy of the file as it was. NULL: the damage is of another kind. */
+    const struct inode *dir;
+    char path[SEGMENT_PATH_MAX];
 };
 
 struct reign {        /* Over a transactional id; see reign.h. */
@@ -219,6 +226,11 @@ bool rot_is_mended(struct world *world, bool gone);
 /* How many of its logs the node with the damage has begun to scrub since then; each counts once. */
 int64_t rot_logs_searched(const struct world *world, int64_t since_us);
 bool rot_was_in(const struct world *world, struct place place); /* Clients may have got some of it. */
+/*
+ * The checkers cannot walk through such a segment. As long as the log keeps a place for it, they read the
+ * intact copy, which this returns. A log that forgets the segment has a gap, and breaks S2 or P10.
+ */
+const struct buf *rot_stand_in(const struct sim_disk *disk, const struct segment *segment);
 /* A client has got a corrupt batch for a request that it sent at this time: P11 and S8. */
 void rot_check_sent(const struct world *world, struct place place, int64_t asked_us);
 /* The leader's clock is behind the others', who have deleted by theirs what could replace his damaged
@@ -232,6 +244,7 @@ struct log_walk {
     const struct plog *log;
     size_t segment;
     const struct buf *bytes; /* Of the segment; NULL: not looked for yet. */
+    bool is_stand_in;        /* Those are from rot_stand_in(). */
     int64_t pos;
     struct record_batch batch;
 };

@@ -1,4 +1,4 @@
-/* truth_topics.c - the names of topics, and which ones are deleted; see truth.h. */
+/* truth_topics.c - the names and leaders of topics, and which ones are deleted; see truth.h. */
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/truth.h"
@@ -27,9 +27,19 @@ bool truth_is_deleted(const struct world *world, struct place place)
            !map_get(&world->truth->returned, &place.topic_id, sizeof place.topic_id);
 }
 
+/* See rare/last_losses.c. A script's lossy topic keeps the checks that do not need its history. */
+static bool is_given_up(const struct world *world, struct place place)
+{
+    const char *lossy = world->plan.script ? NULL : world->plan.lossy_topic;
+    const struct topic *topic = lossy ? image_topic_by_id(brokers_image(world), place.topic_id) : NULL;
+    return topic && strcmp(topic->name, lossy) == 0;
+}
+
 /* A node applies the permanent deletion before the checkers see it. */
 bool truth_is_gone(const struct world *world, struct place place)
 {
+    if (is_given_up(world, place))
+        return true;
     if (!truth_is_deleted(world, place))
         return false;
 
@@ -102,4 +112,17 @@ struct uuid truth_named_topic(const struct world *world, const char *topic, int3
     const struct node *asked = broker_node(&world->machines[node]);
     const struct topic *named = asked ? image_topic(asked->view.image, str_of(topic)) : NULL;
     return named && !truth_is_deleted(world, (struct place){named->id, 0}) ? named->id : UUID_ZERO;
+}
+
+int32_t truth_leader(const struct world *world, struct place place)
+{
+    const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);
+    return history && history->leaders.count ? vec_last(&history->leaders) : 0;
+}
+
+bool truth_leads_firmly(const struct world *world, struct place place)
+{
+    const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);
+    return history && history->batches.count &&
+           (size_t)vec_last(&history->batches).epoch + 1 == history->leaders.count;
 }

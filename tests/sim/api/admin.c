@@ -18,6 +18,7 @@
 #include "tests/sim/excuses.h"
 #include "tests/sim/group/group_admin.h"
 #include "tests/sim/loops.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/share/takings.h"
 #include "tests/sim/storage/undelete.h"
 #include "tests/sim/table/table.h"
@@ -55,6 +56,7 @@ static void *create(struct admin *admin, struct arena *arena)
     topic->configs.items[4].value = STR("true");
     topic->configs.count -= !plan->tier.is_tiered || plan->tier.enabled_later;
     table_admin_add_configs(plan, arena, topic);
+    rewritten_add_configs(admin->client.process.world, arena, topic);
     return request;
 }
 

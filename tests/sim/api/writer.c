@@ -11,6 +11,7 @@
 #include "common/crc32c.h"
 #include "tests/sim/client.h"
 #include "tests/sim/excuses.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/replica/acks1.h"
 #include "tests/sim/share/waits.h"
 #include "tests/sim/tier/tier.h"
@@ -87,6 +88,13 @@ static void free_entry(struct entry *entry)
     mem_free(entry);
 }
 
+static uint32_t sent_crc_of(const struct writer *writer, const struct entry *entry)
+{
+    struct record_batch batch;
+    verify(batch_view(entry->bytes.data, entry->bytes.size, &batch) == OK);
+    return rewritten_sent_crc(writer->client.process.world, &batch);
+}
+
 static size_t place_in(const struct lane *lane, const struct entry *entry)
 {
     size_t i = 0;
@@ -102,8 +110,8 @@ static void acknowledge(struct writer *writer, struct lane *lane, struct entry *
     enum err err = batch_view(entry->bytes.data, entry->bytes.size, &batch);
     verify(!err);
     if (writer->acks == 1)
-        acks1_acknowledged(&writer->client.process.world->machines[node], lane->known->place, batch.crc,
-                           base);
+        acks1_acknowledged(&writer->client.process.world->machines[node], lane->known->place,
+                           sent_crc_of(writer, entry), base);
     else
         truth_acknowledged(writer->client.process.world, lane->known->place, base, &batch);
     writer->acknowledged++;
@@ -120,9 +128,10 @@ static void acknowledge(struct writer *writer, struct lane *lane, struct entry *
 static void note_committed(const struct writer *writer, struct lane *lane, const struct record_batch *batch)
 {
     const struct entry *missing = NULL;
+    uint32_t sent_crc = rewritten_sent_crc(writer->client.process.world, batch);
     for (size_t i = 0; i < lane->entries.count; i++) {
         struct entry *entry = lane->entries.items[i];
-        if (get_be32(entry->bytes.data + BATCH_CRC_AT) != batch->crc) {
+        if (sent_crc_of(writer, entry) != sent_crc) {
             missing = missing || entry->committed ? missing : entry;
             continue;
         }
@@ -249,6 +258,9 @@ static void on_produced(void *context, enum err err, void *body, struct arena *a
                 continue;
             error = topic->partitions.items[0].error_code;
             base = topic->partitions.items[0].base_offset;
+            if (!error && writer->acks != 1)
+                rewritten_check_time(writer->client.process.world, call->sent[i].place,
+                                     &topic->partitions.items[0]);
         }
         take_result(writer, &call->sent[i], error, base, call->node);
         if (error)
@@ -289,8 +301,7 @@ static void put_entry(struct lane *lane, struct entry *entry, struct arena *aren
     entry->in_flight = true;
     entry->tries++;
     if (call->writer->acks == 1)
-        acks1_sent(call->writer->client.process.world, lane->known->place,
-                   get_be32(entry->bytes.data + BATCH_CRC_AT));
+        acks1_sent(call->writer->client.process.world, lane->known->place, sent_crc_of(call->writer, entry));
     lane->in_flight++;
     lane->sent_to = lane->known->leader;
 }

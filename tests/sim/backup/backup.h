@@ -158,6 +158,8 @@ struct restored_log {
 
 void backup_restore(struct world *world, enum restore_demand demand);
 void backup_restore_with(struct world *world, enum restore_demand demand, struct restore_options options);
+/* Only plans one, for that node and without any option. false: it is refused, and `why` has the reason. */
+bool backup_plan_restore(struct world *world, const struct config *config, int32_t node_id, struct buf *why);
 void backup_run_restore(struct world *world, enum restore_demand demand, const struct config *config,
                         struct restore_options options);
 

@@ -270,49 +270,80 @@ static void check_refusal(const struct world *world, uint64_t generation, const 
         world_fail(world, "V9", "there is a restore point, and no metadata checkpoint");
 }
 
-/* The new cluster has one node, which therefore gets every partition. */
+struct attempt {
+    struct findings findings;
+    struct voters_record_voter voter;
+    struct voters_record voters;
+    struct restore restore;
+    struct restore_source source;
+    struct restore_draft draft;
+};
+
+/* The new cluster has one node, which therefore gets every partition. false: the restore refuses. */
+static bool attempt_plan(struct attempt *self, struct world *world, const struct restore *given)
+{
+    *self = (struct attempt){.voter = {.voter_id = given->node_id}};
+    self->voters = (struct voters_record){.voters = {.items = &self->voter, .count = 1}};
+    self->restore = (struct restore){.store = store_direct(world),
+                                     .config = given->config,
+                                     .file = "server.properties",
+                                     .node_id = given->node_id,
+                                     .roles = {.broker = true, .controller = true},
+                                     .voters = &self->voters,
+                                     .now_ms = world_wall_ms(world),
+                                     .generation = world->plan.backup.seed,
+                                     .options = given->options,
+                                     .findings = &self->findings};
+    vec_push(&self->restore.brokers, given->node_id);
+
+    return restore_draft_make(&self->restore, &self->source, &self->draft) &&
+           restore_plan_make(&self->restore, &self->draft);
+}
+
+static void attempt_free(struct attempt *self)
+{
+    restore_draft_free(&self->draft);
+    restore_source_free(&self->source);
+    restore_free(&self->restore);
+    findings_free(&self->findings);
+}
+
+bool backup_plan_restore(struct world *world, const struct config *config, int32_t node_id, struct buf *why)
+{
+    struct attempt attempt;
+    bool good = attempt_plan(&attempt, world, &(struct restore){.config = config, .node_id = node_id});
+    if (!good)
+        buf_printf(why, "%s", attempt.findings.refusals.items[0]);
+
+    attempt_free(&attempt);
+    return good;
+}
+
 void backup_run_restore(struct world *world, enum restore_demand demand, const struct config *config,
                         struct restore_options options)
 {
-    struct findings findings = {0};
-    struct voters_record_voter voter = {.voter_id = 1};
-    struct voters_record voters = {.voters = {.items = &voter, .count = 1}};
-    struct restore restore = {.store = store_direct(world),
-                              .config = config,
-                              .file = "server.properties",
-                              .node_id = voter.voter_id,
-                              .roles = {.broker = true, .controller = true},
-                              .voters = &voters,
-                              .now_ms = world_wall_ms(world),
-                              .generation = world->plan.backup.seed,
-                              .options = options,
-                              .findings = &findings};
-    vec_push(&restore.brokers, restore.node_id);
-
-    struct restore_source source = {0};
-    struct restore_draft draft = {0};
-    struct restoring restoring = {.world = world, .demand = demand, .restore = &restore, .cut = &draft.cut};
-    bool good = restore_draft_make(&restore, &source, &draft) && restore_plan_make(&restore, &draft);
+    struct attempt attempt;
+    bool good =
+        attempt_plan(&attempt, world, &(struct restore){.config = config, .node_id = 1, .options = options});
+    struct restoring restoring = {
+        .world = world, .demand = demand, .restore = &attempt.restore, .cut = &attempt.draft.cut};
 
     if (good && options.time.is_set) {
         check_earlier_restore(&restoring);
     } else if (good) {
-        check_restore(&restoring, &draft);
-        backup_restore_earlier(world, &restore, &draft.cut);
+        check_restore(&restoring, &attempt.draft);
+        backup_restore_earlier(world, &attempt.restore, &attempt.draft.cut);
         if (demand != RESTORE_DAMAGED)
-            backup_reads_check(world, &restore, &source);
+            backup_reads_check(world, &attempt.restore, &attempt.source);
     } else if (options.time.is_set) {
         world_say(world, "a restore to %lld refuses: %s", (long long)options.time.at_ms,
-                  findings.refusals.items[0]);
+                  attempt.findings.refusals.items[0]);
         excuses_note("V16: a restore refuses a time for which the store is not complete");
     } else {
-        check_refusal(world, strtoull(options.from, NULL, 16), &findings);
+        check_refusal(world, strtoull(options.from, NULL, 16), &attempt.findings);
     }
 
-    restore_draft_free(&draft);
-    restore_source_free(&source);
-    restore_free(&restore);
-    findings_free(&findings);
+    attempt_free(&attempt);
 }
 
 void backup_restore_with(struct world *world, enum restore_demand demand, struct restore_options options)

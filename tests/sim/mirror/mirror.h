@@ -83,4 +83,10 @@ int32_t mirror_coordinator(const struct world *world, const char *internal_topic
 /* L3: a producer here was told that this batch is at `offset`. */
 void mirror_acknowledged(struct world *world, struct place place, int64_t offset, const struct buf *bytes);
 
+/* ---- final_gap.c ---- */
+
+/* `end` is a replica's log end offset, which mirror_extent() does not include yet. */
+void final_gap_check(const struct world *world, const struct source_partition *source, int64_t end,
+                     const struct mirrored_topic *topic);
+
 #endif

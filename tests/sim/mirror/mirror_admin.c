@@ -95,7 +95,7 @@ static void promote(struct mirror_admin *admin, struct source_topic *topic, bool
     bool all = world_of(admin)->source->topic_count == 1 && world_draw(world_of(admin), 2);
     topic->forced |= force;
     if (!force)
-        source_stop_writers(topic);
+        source_stop_writers(world_of(admin), topic);
     alter(admin,
           (struct alter_mirror_request){.action = MIRROR_PROMOTE, .topics = {&name, !all}, .force = force});
 }

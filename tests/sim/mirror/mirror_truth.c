@@ -215,7 +215,7 @@ static void compare(const struct replica *replica, int64_t end, struct compariso
             replica->known->extent.own_start = batch->base_offset;
         if (state->at_own)
             return;
-        if (epochs_at(&log->epochs, batch_last_offset(batch)) != batch->leader_epoch)
+        if (!walk.is_stand_in && epochs_at(&log->epochs, batch_last_offset(batch)) != batch->leader_epoch)
             fail(replica, "P9", "has a batch of another epoch than its list says", batch->base_offset);
         if (!is_copy) {
             check_marker(replica, batch);
@@ -468,6 +468,7 @@ bool mirror_watch(struct world *world, const struct machine *machine, const stru
         state = compare_all(&replica, watermark);
     known->histories[machine->number] = state.histories;
     known->changes[machine->number] = changes;
+    final_gap_check(world, replica.source, partition->log->end_offset, &replica.topic);
     if (partition->log->end_offset > known->extent.highest_end)
         known->extent.highest_end = partition->log->end_offset;
     if (!replica.source->topic->tiered && partition->log->start_offset > replica.source->highest_start)
@@ -548,16 +549,20 @@ bool mirror_has_caught_up(struct world *world, const struct source_partition *so
 {
     struct replica replicas[REPLICAS_MAX];
     int32_t count = find_replicas(world, source, replicas, why);
-    if (count && mirrored_note(&replicas[0].topic, NOTE_STALE, source->index)) {
+    /* Such keys are removed once the log reaches the source's end, to which only the promotion takes it. */
+    bool is_stale = count && mirrored_note(&replicas[0].topic, NOTE_STALE, source->index);
+    if (is_stale && source->final_gap)
+        return true;
+    if (is_stale) {
         buf_printf(why, "%s-%d may have deleted keys: %s", source->topic->name, source->index,
                    mirrored_note(&replicas[0].topic, NOTE_STALE, source->index));
         return false;
     }
     for (int32_t i = 0; i < count; i++) {
         const struct plog *log = replicas[i].partition->log;
-        if (log->end_offset == source->end && log->start_offset >= source->start &&
-            source_stable_offset(source) == source->end && !log->producers.open.count &&
-            compare_all(&replicas[i], source->end).histories & source->history)
+        if (log->end_offset == (source->final_gap ? source->final_gap : source->end) &&
+            log->start_offset >= source->start && source_stable_offset(source) == source->end &&
+            !log->producers.open.count && compare_all(&replicas[i], source->end).histories & source->history)
             continue;
         const struct mirror_copy *copy = replicas[i].partition->mirror.copy;
         buf_printf(why,

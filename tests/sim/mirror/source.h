@@ -57,6 +57,7 @@ struct source_partition {
     uint32_t history;      /* The present one's bit. */
     int64_t start, end, cleaned_end;
     int64_t highest_start, highest_cleaned;
+    int64_t final_gap; /* Compaction has removed all batches from this offset to the end; 0: it has not. */
     VEC(struct epoch_start) epochs;
     int32_t leader, epoch, former_leader, former_epoch; /* Leaders are machine numbers. */
     int64_t stale_until_us;                             /* Metadata may still name the former one... */
@@ -104,7 +105,7 @@ void source_begin(struct world *world);
 void source_end(struct world *world);
 /* Its producers have these ids too, and begin to write. */
 void source_share_ids(struct source_cluster *source, int64_t first, int64_t second);
-void source_stop_writers(struct source_topic *topic);
+void source_stop_writers(struct world *world, struct source_topic *topic);
 
 struct source_topic *source_topic(const struct world *world, struct str name); /* NULL: there is none. */
 bool source_has_gaps(const struct world *world, const char *topic);
@@ -127,6 +128,10 @@ bool source_ends_at(const struct source_partition *partition, int64_t offset);
 bool source_is_part_of(const struct record_batch *batch, const struct source_batch *of);
 int64_t source_stable_offset(const struct source_partition *partition);
 struct epoch_start source_end_of_epoch(const struct source_partition *partition, int32_t epoch);
+
+/* ---- final_gap.c ---- */
+
+void final_gap_add(struct world *world, struct source_partition *partition);
 
 /* ---- source_broker.c ---- */
 

@@ -464,11 +464,17 @@ static void on_step(struct timer *timer)
     timer_set(&world->events, timer, world->now_us + world_between(world, 1, 2 * source->pause_us));
 }
 
-void source_stop_writers(struct source_topic *topic)
+void source_stop_writers(struct world *world, struct source_topic *topic)
 {
+    bool has_gaps =
+        plan_has(&world->plan, WITH_LOST_TAILS) && topic->policy == SOURCE_COMPACTS && !topic->stopped;
     topic->stopped = true;
-    for (int i = 0; i < SOURCE_PARTITIONS; i++)
+
+    for (int i = 0; i < SOURCE_PARTITIONS; i++) {
         topic->partitions[i].behind_until_us = 0;
+        if (has_gaps)
+            final_gap_add(world, &topic->partitions[i]);
+    }
 }
 
 void source_share_ids(struct source_cluster *source, int64_t first, int64_t second)

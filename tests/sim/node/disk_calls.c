@@ -52,9 +52,14 @@ static bool is_excused_activity(void)
 
 static bool is_excused_file(const struct machine *machine, enum disk_call call, const char *path)
 {
-    return excused(call == DISK_TRUNCATE && machine->flaw.struck, "E4: a failed append is taken back") ||
-           excused(call == DISK_CREATE && text_ends_with(path, ".log") && machine->flaw.struck,
-                   "E4: an append creates the segment that a failed call has not") ||
+    const struct spot *rot = &machine->world->truth->rot;
+    bool was_removed = rot->machine == machine->number && rot->intact;
+
+    return excused(call == DISK_TRUNCATE && (machine->flaw.struck || was_removed),
+                   "E4: a failed append is taken back, or a removed segment gets a placeholder") ||
+           excused(call == DISK_CREATE && text_ends_with(path, ".log") &&
+                       (machine->flaw.struck || (was_removed && strcmp(path, rot->path) == 0)),
+                   "E4: a loop creates a segment after a failed call, or in place of a removed one") ||
            excused(is_in_file(path, ".checkpoint"), "E4: a fetched metadata snapshot is stored") ||
            excused(is_in_file(path, "-offset-checkpoint"),
                    "E4: a repair, a move or a mirror writes the checkpoints") ||
@@ -206,6 +211,8 @@ DURING(TRUNCATING, plog_cut_end, (struct plog *log, int64_t offset), (log, offse
 DURING(TRUNCATING, plog_restart, (struct plog *log, int64_t offset), (log, offset))
 DURING(INSTALLING, state_writer_lower_now, (struct quorum *quorum, int64_t offset), (quorum, offset))
 DURING(OPENING, plog_open, (const struct plog_how *how, struct plog **log), (how, log))
+DURING(OPENING, aside_open_corrupt, (struct partition *partition, const char *name, char *path),
+       (partition, name, path))
 DURING(SAVING, plog_save, (struct plog *log), (log))
 DURING(SYNCING, plog_flush_now, (struct plog *log, bool active), (log, active))
 DURING(ROLLING, segment_begin, (struct segment *segment), (segment))

@@ -14,103 +14,12 @@
 
 enum { ROUNDS = 2, SETTLE_US = 500000 };
 
-enum mishap { LOSES_ALL, LOSES_LAST, IS_CUT_SHORT, HAS_BAD_ID, IS_MOVED, IS_COPIED, MISHAPS };
+/* The first ones are those of enum record_loss. */
+enum mishap { HAS_BAD_ID = RECORD_LOSSES, IS_MOVED, IS_COPIED, MISHAPS };
 
 static const char *const mishap_names[MISHAPS] = {
     "loses all its segments",           "loses its last segment", "loses the end of its last segment",
     "gets a flipped bit in a topic id", "is moved by hand",       "is copied to the other log directory"};
-
-struct victim {
-    struct machine *machine;
-    struct place place;
-    char topic[64];
-    char log_dir[16];
-    char path[SEGMENT_PATH_MAX];
-};
-
-static bool choose_victim(struct world *world, struct victim *victim)
-{
-    struct machine *machine =
-        &world->machines[world->plan.nodes - (int)rare_draw(world, (uint64_t)world->plan.brokers)];
-    const struct node *node = broker_node(machine);
-    const struct partition *partition;
-    uint64_t count = 0;
-
-    for (size_t at = 0; node && map_next(&node->replicas.partitions, &at, &partition);) {
-        struct place place = {partition->topic_id, partition->index};
-        bool has_spares = partition->state.isr.count >= 3 && partition->isr.min >= 2;
-        if (!partition->log || !has_spares || truth_is_deleted(world, place) || rare_draw(world, ++count))
-            continue;
-
-        *victim = (struct victim){.machine = machine, .place = place};
-        snprintf(victim->topic, sizeof victim->topic, "%s", partition->topic);
-        snprintf(victim->log_dir, sizeof victim->log_dir, "%s", partition->dir->path);
-        snprintf(victim->path, sizeof victim->path, "%s", partition->log->dir);
-    }
-    return victim->machine != NULL;
-}
-
-/* ---- segments ---- */
-
-/* Returns its base offset, or -1. */
-static int64_t find_last_segment(const struct inode *dir, struct inode **file)
-{
-    int64_t last = -1;
-    struct inode *inode;
-    struct str name;
-
-    for (size_t at = 0; map_next_key(&dir->names, &at, &name, &inode);) {
-        char text[SEGMENT_PATH_MAX];
-        text_join(text, sizeof text, name, "");
-        if (text_ends_with(text, ".log") && segment_name_offset(text) > last) {
-            last = segment_name_offset(text);
-            *file = inode;
-        }
-    }
-    return last;
-}
-
-static void remove_segments(struct inode *dir, int64_t from)
-{
-    struct inode *inode;
-    struct str name;
-
-    for (size_t at = 0; map_next_key(&dir->names, &at, &name, &inode);) {
-        char text[SEGMENT_PATH_MAX];
-        text_join(text, sizeof text, name, "");
-        if (segment_name_offset(text) < from)
-            continue;
-
-        map_remove_str(&dir->names, str_of(text));
-        map_remove_str(&dir->platter_names, str_of(text));
-    }
-}
-
-/* Returns false if no checkpoint shows that the last segment had records. */
-static bool take_records(const struct victim *victim, struct inode *dir, enum mishap mishap)
-{
-    struct world *world = victim->machine->world;
-    struct inode *file = NULL;
-    struct record_batch first;
-    int64_t base = find_last_segment(dir, &file);
-    if (base < 0 || batch_view(file->cache.data, file->cache.size, &first) ||
-        base < truth_start(world, victim->place) ||
-        batch_next_offset(&first) >
-            spoil_recovery_point(victim->machine, victim->log_dir, victim->topic, victim->place.index))
-        return false;
-
-    if (mishap == IS_CUT_SHORT)
-        file->cache.size = file->platter.size = rare_draw(world, (uint64_t)first.size);
-    else
-        remove_segments(dir, mishap == LOSES_ALL ? 0 : base);
-
-    world->truth->rot = (struct spot){.machine = victim->machine->number, .place = victim->place};
-    vec_push(&world->truth->rotted, victim->place);
-    victim->machine->had_rot = true;
-    return true;
-}
-
-/* ---- the directory ---- */
 
 /* The file has the id twice. */
 static bool flip_topic_id(struct world *world, struct inode *dir)
@@ -141,7 +50,7 @@ static bool copy_to_other_dir(const struct victim *victim, struct inode *dir, bo
 
 static void strike(struct world *world, const struct victim *victim)
 {
-    struct inode *dir = (struct inode *)(uintptr_t)sim_disk_find(&victim->machine->disk, victim->path);
+    struct inode *dir = victim_dir(victim);
     enum mishap mishap = (enum mishap)rare_draw(world, world->plan.disks > 1 ? MISHAPS : IS_MOVED);
     bool has_struck;
     if (!dir)
@@ -153,7 +62,7 @@ static void strike(struct world *world, const struct victim *victim)
     else if (mishap == HAS_BAD_ID)
         has_struck = flip_topic_id(world, dir);
     else
-        has_struck = take_records(victim, dir, mishap);
+        has_struck = victim_lose_records(victim, (enum record_loss)mishap);
 
     if (has_struck) {
         world_say(world, "--- %s of %s %s", victim->path, victim->machine->host, mishap_names[mishap]);
@@ -170,7 +79,7 @@ void lost_files_ending(struct world *world, void (*get_well)(struct world *world
     for (int round = 0; round < ROUNDS; round++) {
         struct victim victim = {0};
         get_well(world);
-        if (!choose_victim(world, &victim) || !faults_may_lose_records(world))
+        if (!victim_choose(world, victim_has_spares, &victim) || !faults_may_lose_records(world))
             continue;
 
         spoil_take_down(world, victim.machine, rare_draw(world, 3) > 0);

@@ -14,6 +14,7 @@ void rare_begin(struct world *world)
     self->prng.state = world->prng.state ^ STREAM;
     disk_errors_begin(self);
     odd_requests_begin(self);
+    rewritten_begin(self);
 }
 
 void rare_end(struct world *world)
@@ -54,6 +55,9 @@ void plan_add_tiny_cleaner(struct plan *plan, struct prng *prng)
 
 void rare_settings(const struct plan *plan, struct buf *out)
 {
+    /* Only scrubbing finds damage that nobody reads. */
+    if (plan_has(plan, WITH_BROKEN_LOGS) && !plan->scrub_ms)
+        buf_printf(out, "log.scrub.interval.ms=10000\nlog.scrub.bytes.per.second=1000000000\n");
     if (plan->cleaner_load_ppm)
         buf_printf(out, "log.cleaner.io.buffer.load.factor=0.%06d\nlog.cleaner.max.compaction.lag.ms=%d\n",
                    plan->cleaner_load_ppm, plan->compaction_lag_ms);

@@ -8,6 +8,7 @@
 #include "tests/sim/replica/acks1.h"
 
 #include "tests/sim/excuses.h"
+#include "tests/sim/rare/rare.h"
 
 struct batch_key {
     struct place place;
@@ -87,7 +88,7 @@ void acks1_appended(const struct machine *machine, const struct partition *parti
         return;
 
     for (log_walk_init(&walk, machine, partition->log, from); log_walk_next(&walk);) {
-        struct sent_batch *sent = find_sent(world, place, walk.batch.crc);
+        struct sent_batch *sent = find_sent(world, place, rewritten_sent_crc(world, &walk.batch));
         if (!sent || excused(!batch_crc_ok(&walk.batch), "U6: an appended batch is corrupt"))
             continue;
 
@@ -138,7 +139,7 @@ static bool may_be_lost(const struct world *world, struct place place, const str
 static void check_kept(struct world *world, const struct batch_key *key, const struct append *append)
 {
     const struct committed *known = truth_batch(world, key->place, append->base);
-    if (known && known->base == append->base && known->crc == key->crc)
+    if (known && known->base == append->base && known->sent_crc == key->crc)
         world_exercise(world, WITH_ACKS_1);
     else if (!may_be_lost(world, key->place, append, known))
         world_fail(world, "U7",

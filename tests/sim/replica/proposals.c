@@ -39,6 +39,8 @@ static void check_joiner(const struct machine *leader, struct place place,
     const struct world *world = leader->world;
     const struct history *history = map_get(&world->truth->partitions, &place, sizeof place);
     const struct meta_partition *state = decisions_partition(world, place);
+    if (history && history->topic == world->plan.lossy_topic)
+        return; /* Its history has ended: see rare/last_losses.c. */
     if (!history || !state || state->partition_epoch != sent->partition_epoch || ids_has(&state->isr, id))
         return;
 

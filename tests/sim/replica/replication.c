@@ -17,6 +17,7 @@
 #include "tests/sim/controller/decisions.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/mirror/mirror.h"
+#include "tests/sim/rare/rare.h"
 #include "tests/sim/replica/acks1.h"
 #include "tests/sim/replica/fetch_offsets.h"
 #include "tests/sim/replica/proposals.h"
@@ -207,7 +208,7 @@ static void check_refusal(const struct look *look, int64_t from)
     log_walk_init(&walk, look->machine, look->partition->log, from);
     while (log_walk_next(&walk))
         if (!(walk.batch.attributes & BATCH_CONTROL) &&
-            !acks1_was_sent(look->world, look->history->place, walk.batch.crc))
+            !acks1_was_sent(look->world, look->history->place, rewritten_sent_crc(look->world, &walk.batch)))
             world_fail(look->world, "P13", "%s: %s takes records at %lld, and only %d replicas are in sync",
                        look->history->name, look->machine->host, (long long)walk.batch.base_offset,
                        look->partition->state.isr.count);
@@ -292,7 +293,9 @@ void replication_check_batch(const struct world *world, const struct machine *ma
                              const struct history *history, const struct log_walk *walk, int64_t from)
 {
     const struct record_batch *batch = &walk->batch;
-    int32_t listed = epochs_at(&walk->log->epochs, batch_last_offset(batch));
+    /* A list that was rebuilt from the records lacks the epochs of a removed segment. */
+    int32_t listed =
+        walk->is_stand_in ? batch->leader_epoch : epochs_at(&walk->log->epochs, batch_last_offset(batch));
     bool falls = batch->base_offset >= history->end && history->batches.count &&
                  batch->leader_epoch < vec_last(&history->batches).epoch;
     /* The last markers of the mirrored part may have expired since the promotion. */

@@ -8,7 +8,7 @@
 
 enum { UPLOAD_MS = 500, FAULT_MS = 5000, SLOW_CALL_US = 150000 };
 
-static void plan_backup(struct plan *plan, struct prng *prng)
+void script_plan_backup(struct plan *plan, struct prng *prng)
 {
     plan->features |= FEATURE_BIT(WITH_BACKUP);
     plan_add_backup(plan, prng);
@@ -94,7 +94,7 @@ static void start_all(struct script_run *run)
 
 static void plan_small_segments(struct plan *plan, struct prng *prng)
 {
-    plan_backup(plan, prng);
+    script_plan_backup(plan, prng);
     plan->tier.segment_bytes = 1000;
     plan->segment_bytes = 2000;
     plan->pause_ms = 20;
@@ -164,7 +164,7 @@ static void fail_restore_writes(struct script_run *run)
 
 static void plan_compacted(struct plan *plan, struct prng *prng)
 {
-    plan_backup(plan, prng);
+    script_plan_backup(plan, prng);
     plan->compact = true;
     plan->keys = plan->batch_max = 1;
     plan->pause_ms = 20;
@@ -199,13 +199,13 @@ static void lead_with_gap(struct script_run *run)
 }
 
 const struct script backup_scripts[] = {
-    {"store-gets-miss", fail_gets, plan_backup, NULL},
-    {"store-looks-empty", unmount_store, plan_backup, NULL},
-    {"store-lacks-claims", lose_claims, plan_backup, NULL},
+    {"store-gets-miss", fail_gets, script_plan_backup, NULL},
+    {"store-looks-empty", unmount_store, script_plan_backup, NULL},
+    {"store-lacks-claims", lose_claims, script_plan_backup, NULL},
     {"upload-unreadable", fail_local_reads, plan_small_segments, NULL},
-    {"last-uploads-lost", lose_last_uploads, plan_backup, NULL},
+    {"last-uploads-lost", lose_last_uploads, script_plan_backup, NULL},
     {"last-uploads-expire", expire_during_last_uploads, plan_short_retention, NULL},
-    {"restore-repeated", fail_restore_writes, plan_backup, NULL},
+    {"restore-repeated", fail_restore_writes, script_plan_backup, NULL},
     {"base-ends-in-gap", lead_with_gap, plan_compacted, NULL},
     {0},
 };

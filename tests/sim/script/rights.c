@@ -21,11 +21,15 @@ enum { ROUNDS = 8, ACLS_MAX = 3, OUTSIDE_PORT = 9094, CALL_MS = 5000, POLL_MS = 
 
 void script_rights_settings(const struct machine *machine, struct buf *out)
 {
-    if (machine->world->plan.script != &rights_scripts[0])
+    const struct plan *plan = &machine->world->plan;
+    bool is_open = plan->script == &rights_scripts[0];
+    if (!is_open && !(plan->script && plan_has(plan, WITH_GUARDS)))
         return;
 
-    buf_printf(out, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
-                    "super.users=User:ANONYMOUS\nallow.everyone.if.no.acl.found=true\n");
+    buf_printf(out,
+               "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+               "super.users=User:ANONYMOUS\nallow.everyone.if.no.acl.found=%s\n",
+               is_open ? "true" : "false");
     if (machine->number == SCRIPT_CONTROLLER)
         return;
 
@@ -51,9 +55,10 @@ static const struct topic *visible(const struct script_run *run)
 /* ---- Eve ---- */
 
 struct eve_call {
-    int16_t key;
-    bool is_done, has_response;
-    int16_t error;
+    struct script_run *run;
+    struct script_api api;
+    bool is_done;
+    const void *response;
 };
 
 static void on_response(void *context, enum err err, void *body, struct arena *arena)
@@ -63,15 +68,12 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
     (void)arena;
 
     call->is_done = true;
-    call->has_response = !err && (call->key != API_FETCH || fetched->topics.count > 0);
-    if (call->has_response && call->key == API_FETCH)
-        call->error = fetched->topics.items[0].partitions.items[0].error_code;
-    else if (call->has_response)
-        call->error = ((const struct alter_deleted_topic_response *)body)->error_code;
+    if (!err && (call->api.key != API_FETCH || fetched->topics.count > 0))
+        call->response = script_keep(call->run, call->api, body);
 }
 
 /* It first waits until the broker has all committed metadata. */
-static int16_t ask_as_eve(struct script_run *run, struct script_api api, const void *request)
+const void *script_ask_as_eve(struct script_run *run, struct script_api api, const void *request)
 {
     struct client *client = client_admin(run->world);
     int64_t committed = brokers_image(run->world)->next_offset;
@@ -80,13 +82,13 @@ static int16_t ask_as_eve(struct script_run *run, struct script_api api, const v
     struct buf why = {0};
     verify(!login_new(SASL_PLAIN, STR(PLAIN_MODULE " username=\"eve\" password=\"secret\";"), &login, &why));
 
-    for (; !call.has_response; script_retry(run, "a response to Eve")) {
+    for (; !call.response; script_retry(run, "a response to Eve")) {
         struct machine *machine = &run->world->machines[any_broker(run)];
         if (!broker_node(machine) || broker_node(machine)->view.image->next_offset < committed)
             continue;
 
         struct peer peer;
-        call = (struct eve_call){.key = api.key};
+        call = (struct eve_call){.run = run, .api = api};
         peer_init(&peer, &client->process.env, &client->timers, &client->scratch, machine->host, OUTSIDE_PORT,
                   "eve");
         peer.login = login;
@@ -97,7 +99,7 @@ static int16_t ask_as_eve(struct script_run *run, struct script_api api, const v
         peer_free(&peer);
     }
     login_free(login);
-    return call.error;
+    return call.response;
 }
 
 /* A broker checks the right before it finds that it does not lead the partition. */
@@ -109,12 +111,14 @@ static bool eve_may_read(struct script_run *run)
     request->topics.items[0].topic = STR(TOPIC);
     wire_array(&run->arena, &request->topics.items[0].partitions, fetch_request_partition, 1);
 
-    return ask_as_eve(run, (struct script_api){API_FETCH, 12}, request) != KE_TOPIC_AUTHORIZATION_FAILED;
+    const struct fetch_response *response =
+        script_ask_as_eve(run, (struct script_api){API_FETCH, 12}, request);
+    return response->topics.items[0].partitions.items[0].error_code != KE_TOPIC_AUTHORIZATION_FAILED;
 }
 
 /* ---- the super user ---- */
 
-static void remove_acls(struct script_run *run)
+void script_remove_acls(struct script_run *run)
 {
     struct delete_acls_request_filter all = {.resource_type_filter = ACL_ANY,
                                              .resource_name_filter = STR_NULL,
@@ -129,6 +133,20 @@ static void remove_acls(struct script_run *run)
                    &(struct delete_acls_request){.filters = {&all, 1}});
 }
 
+void script_add_acl(struct script_run *run, const struct acl *acl)
+{
+    struct create_acls_request_creation creation = {.resource_type = acl->resource,
+                                                    .resource_name = acl->name,
+                                                    .resource_pattern_type = acl->pattern,
+                                                    .principal = acl->principal,
+                                                    .host = acl->host,
+                                                    .operation = acl->operation,
+                                                    .permission_type = acl->permission};
+    for (; !acls_has(&brokers_image(run->world)->acls, acl); script_retry(run, "CreateAcls"))
+        script_ask(run, any_broker(run), (struct script_api){API_CREATE_ACLS, 3},
+                   &(struct create_acls_request){.creations = {&creation, 1}});
+}
+
 static void add_acl(struct script_run *run)
 {
     const struct str names[] = {STR(TOPIC), STR("*"), STR("guard")};
@@ -140,22 +158,12 @@ static void add_acl(struct script_run *run)
     acl.principal = principals[world_draw(run->world, countof(principals))];
     acl.operation = world_draw(run->world, 3) ? ACL_ALL : ACL_READ;
     acl.permission = world_draw(run->world, 4) ? ACL_ALLOW : ACL_DENY;
-
-    struct create_acls_request_creation creation = {.resource_type = acl.resource,
-                                                    .resource_name = acl.name,
-                                                    .resource_pattern_type = acl.pattern,
-                                                    .principal = acl.principal,
-                                                    .host = acl.host,
-                                                    .operation = acl.operation,
-                                                    .permission_type = acl.permission};
-    for (; !acls_has(&brokers_image(run->world)->acls, &acl); script_retry(run, "CreateAcls"))
-        script_ask(run, any_broker(run), (struct script_api){API_CREATE_ACLS, 3},
-                   &(struct create_acls_request){.creations = {&creation, 1}});
+    script_add_acl(run, &acl);
 }
 
 static void replace_acls(struct script_run *run, int64_t count)
 {
-    remove_acls(run);
+    script_remove_acls(run);
     for (int64_t i = 0; i < count; i++)
         add_acl(run);
 }
@@ -188,7 +196,8 @@ static void delete_and_undelete(struct script_run *run)
         run->get_well(world);
     }
 
-    if (ask_as_eve(run, undelete, &request) == KE_NONE && !could_read)
+    const struct alter_deleted_topic_response *response = script_ask_as_eve(run, undelete, &request);
+    if (response->error_code == KE_NONE && !could_read)
         world_fail(world, "Z9", "Eve undeletes a topic that she could not read");
     for (; !visible(run); script_retry(run, "the undelete"))
         script_ask(run, any_broker(run), undelete, &request);

@@ -9,7 +9,7 @@ enum { SCRIPTS_PER_SEED = 4 };
 static const struct script *script_at(size_t index)
 {
     const struct script *const lists[] = {group_scripts, share_scripts,    schema_scripts, backup_scripts,
-                                          move_scripts,  undelete_scripts, rights_scripts};
+                                          move_scripts,  undelete_scripts, rights_scripts, guard_scripts};
 
     for (size_t i = 0; i < countof(lists); i++)
         for (const struct script *script = lists[i]; script->name; script++)
@@ -44,13 +44,19 @@ const struct script *script_draw(struct world *world, size_t index)
         return script_at(index);
     if (name)
         return index ? NULL : script_named(name);
-    if (!plan_has(&world->plan, WITH_SCRIPTED_FAULTS) || index == SCRIPTS_PER_SEED)
-        return NULL;
 
-    size_t count = 1;
-    while (script_at(count))
-        count++;
-    return script_at(world_draw(world, count));
+    size_t usual_count = 0, guard_count = 0;
+    while (script_at(usual_count) != guard_scripts)
+        usual_count++;
+    while (guard_scripts[guard_count].name)
+        guard_count++;
+
+    size_t drawn_count = plan_has(&world->plan, WITH_SCRIPTED_FAULTS) ? SCRIPTS_PER_SEED : 0;
+    if (index < drawn_count)
+        return script_at(world_draw(world, usual_count));
+    if (index == drawn_count && plan_has(&world->plan, WITH_GUARDS))
+        return &guard_scripts[world_draw(world, guard_count)];
+    return NULL;
 }
 
 void script_plan(const struct script *script, struct world *parent, struct plan *plan)

@@ -9,7 +9,7 @@
  *   steps.c     requests, faults and waiting         shares.c    share-partitions and dead letters
  *   moves.c     the balancer and reassignments       schemas.c   the registry
  *   backups.c   the backup and the restore           undelete.c  deleted topics
- *   rights.c    the ACLs of deleted topics
+ *   rights.c    the ACLs of deleted topics           guards.c    access checks; `guards` adds one of these
  */
 #ifndef TESTS_SIM_SCRIPT_H
 #define TESTS_SIM_SCRIPT_H
@@ -20,6 +20,8 @@
 #define SCRIPT_OFFSETS "__consumer_offsets"
 
 enum { SCRIPT_CONTROLLER = 1 };
+
+struct acl;
 
 struct script_call {
     struct script_run *run;
@@ -44,7 +46,7 @@ struct script {
 };
 
 extern const struct script group_scripts[], share_scripts[], schema_scripts[], backup_scripts[],
-    move_scripts[], undelete_scripts[], rights_scripts[];
+    move_scripts[], undelete_scripts[], rights_scripts[], guard_scripts[];
 
 /* ---- script.c ---- */
 
@@ -72,6 +74,8 @@ const void *script_ask(struct script_run *run, int32_t node, struct script_api a
 /* It asks the leader of the topic's first partition, until there is a response. */
 const void *script_ask_leader(struct script_run *run, const char *topic, struct script_api api,
                               const void *request);
+/* A copy of a response that lasts as long as the script. */
+void *script_keep(struct script_run *run, struct script_api api, const void *response);
 void script_end_calls(struct script_run *run);
 
 /* `config` is "NAME=VALUE". */
@@ -97,6 +101,14 @@ void script_mend(struct script_run *run);  /* All disks and links. */
 /* ---- rights.c ---- */
 
 void script_rights_settings(const struct machine *machine, struct buf *out); /* For the file of any node. */
+/* She asks any broker, until there is a response. */
+const void *script_ask_as_eve(struct script_run *run, struct script_api api, const void *request);
+void script_add_acl(struct script_run *run, const struct acl *acl);
+void script_remove_acls(struct script_run *run);
+
+/* ---- backups.c ---- */
+
+void script_plan_backup(struct plan *plan, struct prng *prng);
 
 /* ---- shares.c ---- */
 

@@ -31,22 +31,29 @@ void script_write(struct script_run *run, int64_t ms)
 
 /* ---- requests ---- */
 
+void *script_keep(struct script_run *run, struct script_api api, const void *response)
+{
+    const struct wire_message *message = wire_apis[api.key].response;
+    struct buf bytes = {0};
+    void *copy;
+
+    wire_encode(message, api.version, response, &bytes, NULL);
+    struct str kept = arena_str(&run->arena, (struct str){(char *)bytes.data, (int32_t)bytes.size});
+    struct cursor in = cursor_of(kept.data, bytes.size);
+    verify(wire_decode(message, api.version, &in, &run->arena, &copy) == OK);
+    buf_free(&bytes);
+    return copy;
+}
+
 static void on_response(void *context, enum err err, void *response, struct arena *arena)
 {
     struct script_call *call = context;
-    const struct wire_message *message = wire_apis[call->call.key].response;
-    struct buf bytes = {0};
     (void)arena;
 
     call->is_done = true;
-    if (err)
-        return;
-
-    wire_encode(message, call->call.version, response, &bytes, NULL);
-    struct str kept = arena_str(&call->run->arena, (struct str){(char *)bytes.data, (int32_t)bytes.size});
-    struct cursor in = cursor_of(kept.data, bytes.size);
-    verify(wire_decode(message, call->call.version, &in, &call->run->arena, &call->response) == OK);
-    buf_free(&bytes);
+    if (!err)
+        call->response =
+            script_keep(call->run, (struct script_api){call->call.key, call->call.version}, response);
 }
 
 struct script_call *script_send(struct script_run *run, int32_t node, struct script_api api,
@@ -102,10 +109,16 @@ void script_configure(struct script_run *run, enum resource_type type, const cha
     int32_t size = (int32_t)strcspn(config, "=");
     struct incremental_alter_configs_request_config entry = {{config, size}, 0, str_of(config + size + 1)};
     struct incremental_alter_configs_request_resource resource = {(int8_t)type, str_of(name), {&entry, 1}};
+    struct incremental_alter_configs_request request = {.resources = {&resource, 1}};
+    struct script_api api = {API_INCREMENTAL_ALTER_CONFIGS, 1};
 
+    /* Only a broker itself can check a change of its listeners. */
+    int32_t broker;
+    bool is_of_broker = type == RESOURCE_BROKER && item_number(str_of(name), &broker);
     const struct incremental_alter_configs_response *response =
-        script_ask_leader(run, SCRIPT_TOPIC, (struct script_api){API_INCREMENTAL_ALTER_CONFIGS, 1},
-                          &(struct incremental_alter_configs_request){.resources = {&resource, 1}});
+        is_of_broker ? script_ask(run, broker, api, &request)
+                     : script_ask_leader(run, SCRIPT_TOPIC, api, &request);
+    verify(response);
     if (response->responses.items[0].error_code)
         world_fail(run->world, "A1", "%s of %s is rejected: %.*s", config, name,
                    STR_ARG(response->responses.items[0].error_message));

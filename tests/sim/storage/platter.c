@@ -153,6 +153,9 @@ static void check_claim(const struct world *world, const struct machine *machine
         return;
     log_walk_init(&walk, machine, log, claim.from);
     while (log_walk_next(&walk) && batch_next_offset(&walk.batch) <= claim.to) {
+        if (walk.is_stand_in) /* The simulator has taken these records from the platter. */
+            continue;
+
         const char *path = log->segments.items[walk.segment]->path;
         if (!file || &file->cache != walk.bytes) {
             file = find_on_platter(&machine->disk, path);
@@ -253,7 +256,7 @@ static void check_batches(const struct world *world, const struct machine *machi
             world_fail(world, "S2", "%s has opened %s with a damaged batch at %lld", machine->host, log->dir,
                        (long long)batch->base_offset);
         next = batch_next_offset(batch);
-        if (epochs_at(&log->epochs, next - 1) != batch->leader_epoch)
+        if (!walk.is_stand_in && epochs_at(&log->epochs, next - 1) != batch->leader_epoch)
             world_fail(world, "S3", "%s has opened %s, and takes the epoch %d at %lld for %d", machine->host,
                        log->dir, batch->leader_epoch, (long long)next - 1, epochs_at(&log->epochs, next - 1));
     }
@@ -327,6 +330,14 @@ static bool lacks_records(const struct machine *machine, const struct plog *log)
     return next < log->end_offset;
 }
 
+static bool has_placeholder(const struct machine *machine, const struct plog *log)
+{
+    for (size_t i = 0; i < log->segments.count; i++)
+        if (log->segments.items[i]->size <= 1 && rot_stand_in(&machine->disk, log->segments.items[i]))
+            return true;
+    return false;
+}
+
 static void check_replay(const struct world *world, const struct machine *machine,
                          const struct watched *watched, int64_t watermark)
 {
@@ -340,6 +351,12 @@ static void check_replay(const struct world *world, const struct machine *machin
     if (excused(own_epoch != INT32_MAX && own_epoch != watched->log->config.promoted_epoch,
                 "I2: a log has not learned of its promotion (also I5)"))
         return;
+
+    /* No snapshot need have the producers of a removed segment. Such a log is fetched again as a whole. */
+    if (has_placeholder(machine, watched->log)) {
+        excuses_note("I2: a log lacks a removed segment");
+        return;
+    }
 
     bool has_gaps = watched->gaps && lacks_records(machine, watched->log);
     replay_check(world, machine, watched->log, has_gaps || (own_epoch && watched->log->start_offset > 0));

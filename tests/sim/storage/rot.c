@@ -24,9 +24,31 @@ static bool is_good(const struct machine *machine, const struct plog *log, int64
     struct log_walk walk;
     log_walk_init(&walk, machine, log, from);
     while (log_walk_next(&walk))
-        if (!batch_crc_ok(&walk.batch))
+        if (walk.is_stand_in || !batch_crc_ok(&walk.batch))
             return false;
     return true;
+}
+
+const struct buf *rot_stand_in(const struct sim_disk *disk, const struct segment *segment)
+{
+    const struct world *world = disk->machine->world;
+    const struct spot *spot = &world->truth->rot;
+    if (!spot->machine || !spot->intact || disk != &world->machines[spot->machine].disk ||
+        strcmp(segment->path, spot->path) != 0)
+        return NULL;
+
+    /* A replica that is fetched again has a new directory. */
+    char dir[SEGMENT_PATH_MAX];
+    text_join(dir, sizeof dir, (struct str){spot->path, (int32_t)(strrchr(spot->path, '/') - spot->path)},
+              "");
+    if (sim_disk_find(disk, dir) != spot->dir)
+        return NULL;
+
+    const struct buf *intact = &spot->intact->cache, *file = sim_disk_peek(disk, spot->path);
+    bool is_placeholder = segment->size <= 1;
+    bool is_intact = file && file->size == intact->size && memcmp(file->data, intact->data, file->size) == 0;
+    bool is_damaged = segment->size == (int64_t)intact->size && !is_intact;
+    return is_placeholder || is_damaged ? intact : NULL;
 }
 
 static struct inode *snapshot_of(const struct machine *machine, const struct quorum *quorum)

@@ -25,6 +25,11 @@ static int64_t draw(struct follower_log *self, int64_t limit)
     return (int64_t)prng_below(&self->prng, (uint64_t)limit);
 }
 
+static bool has_rot(const struct follower_log *self)
+{
+    return plan_has(&self->machine.world->plan, WITH_BROKEN_LOGS);
+}
+
 /* Only the death of the process excuses an error. */
 static void expect(const struct follower_log *self, enum err err, const char *what)
 {
@@ -80,6 +85,11 @@ static void put_records(struct follower_log *self, const struct batch_meta *meta
 static void put_batch(struct follower_log *self, struct buf *out)
 {
     static const struct producer unknown = {.txn_first_offset = -1};
+    if (has_rot(self) && draw(self, 3) == 0) {
+        put_records(self, &(struct batch_meta)BATCH_META_NONE, out);
+        return;
+    }
+
     int64_t id = draw(self, PRODUCERS);
     const struct producer *producer = producers_find(&self->log->producers, id);
     producer = producer ? producer : &unknown;
@@ -149,6 +159,62 @@ static void remove_garbage(struct follower_log *self)
 
 /* ---- truncating and restarting ---- */
 
+/*
+ * No checksum covers a base offset. That of the last batch that is to stay gets a flipped bit, which takes it
+ * out of its segment or past `offset`. Returns the byte's position, or -1 if there is no such batch or bit.
+ *
+ * The batch has no producer. Other damage of this kind goes unnoticed: see storage/README.md.
+ */
+static int64_t flip_base_offset(struct follower_log *self, int64_t offset, struct buf **bytes, uint8_t *mask)
+{
+    enum { OFFSET_BITS = 12, LOW_BYTE_AT = 7 };
+    struct log_walk walk;
+    log_walk_init(&walk, &self->machine, self->log, offset - 1);
+    if (offset == 0 || !log_walk_next(&walk) || walk.batch.producer_id >= 0)
+        return -1;
+
+    /* Half of the time it is the highest bit that is set. */
+    int64_t base = walk.batch.base_offset;
+    int64_t bit = base > 0 && draw(self, 2) ? 63 - __builtin_clzll((uint64_t)base) : draw(self, OFFSET_BITS);
+    int64_t flipped = base ^ (1LL << bit);
+    if (flipped >= self->log->segments.items[walk.segment]->base && flipped <= offset)
+        return -1;
+
+    world_say(self->machine.world, "--- the base offset %lld becomes %lld", (long long)walk.batch.base_offset,
+              (long long)flipped);
+    int64_t pos = walk.pos - walk.batch.size + LOW_BYTE_AT - bit / 8;
+    *bytes = (struct buf *)(uintptr_t)walk.bytes;
+    *mask = (uint8_t)(1 << bit % 8);
+    (*bytes)->data[pos] ^= *mask;
+    return pos;
+}
+
+/* The log may lose the corrupt batch too. If it stays, it is repaired afterwards, and the usual checks hold.
+ */
+static void truncate_after_rot(struct follower_log *self, int64_t offset)
+{
+    struct plog *log = self->log;
+    struct log_walk walk;
+    struct buf *bytes;
+    uint8_t mask;
+    int64_t pos = flip_base_offset(self, offset, &bytes, &mask);
+
+    expect(self, plog_cut_end(log, offset), "truncate");
+    if (pos >= 0 && pos < (int64_t)bytes->size)
+        bytes->data[pos] ^= mask;
+
+    int64_t end = 0;
+    for (log_walk_init(&walk, &self->machine, log, 0); log_walk_next(&walk);)
+        end = batch_next_offset(&walk.batch);
+    if (end != log->end_offset || end > offset)
+        world_fail(self->machine.world, "S2",
+                   "%s truncates %s to %lld; it ends at %lld, and its batches at %lld", self->machine.host,
+                   log->dir, (long long)offset, (long long)log->end_offset, (long long)end);
+
+    self->checkpoint = end < self->checkpoint ? end : self->checkpoint;
+    self->high_watermark = end < self->high_watermark ? end : self->high_watermark;
+}
+
 /* A new leader has another history. The checkpoint is lowered first, as in
  * broker/core/replication/fetcher_answer.c. */
 static void truncate_log(struct follower_log *self)
@@ -158,7 +224,11 @@ static void truncate_log(struct follower_log *self)
               (long long)self->log->end_offset, (long long)offset);
     self->checkpoint = offset < self->checkpoint ? offset : self->checkpoint;
     self->leader_epoch++;
-    expect(self, plog_cut_end(self->log, offset), "truncate");
+
+    if (has_rot(self) && !self->machine.fuse)
+        truncate_after_rot(self, offset);
+    else
+        expect(self, plog_cut_end(self->log, offset), "truncate");
 }
 
 static void open_log(struct follower_log *self, bool clean)

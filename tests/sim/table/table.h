@@ -43,6 +43,7 @@ struct checked_table {
     VEC(struct checked_commit) commits;
     int64_t published_sequence; /* The highest that has had a metadata.json. */
     bool was_dropping;
+    bool is_shared;        /* Another copy of the cluster may need its files. */
     int64_t held_sequence; /* Of its commit at the last move, or 0. */
 
     struct arena arena;
@@ -58,9 +59,10 @@ struct table_truth {
     struct prng prng;   /* Of the admin client. */
     struct timer change;
 
-    char claim_key[STORE_KEY_MAX]; /* The last one that was put. */
-    bool has_other_copy;           /* The store has got a claim that the cluster has not made... */
-    int64_t lost_generation;       /* ...of this generation. */
+    char claim_key[STORE_KEY_MAX];  /* The last one that was put. */
+    bool has_other_copy;            /* The store has got a claim that the cluster has not made... */
+    int64_t lost_generation;        /* ...of this generation. */
+    struct table_claim other_claim; /* The last one of that copy. */
     bool has_lost_claim; /* The cluster's own last claim of that generation was put with the nonce 0. */
 };
 
@@ -82,7 +84,14 @@ int64_t tables_position_sum(const struct world *world);           /* A measure o
 
 void table_on_claim(struct world *world, const char *key, bool is_put);
 void table_claim_as_other_copy(struct world *world);
+void table_renew_other_claim(struct world *world);
+void table_leave_lost_claim(struct world *world); /* As another copy that gives up the present generation. */
 bool table_claim_is_well(const struct world *world, struct buf *why);
+
+/* ---- table_shared.c ---- */
+
+void table_shared_ending(struct world *world,
+                         void (*get_well)(struct world *world)); /* Nothing may follow. */
 
 /* ---- table_places.c ---- */
 
@@ -120,6 +129,8 @@ int64_t table_mirrored_next(const struct source_partition *source, int64_t offse
 /* ---- table_admin.c ---- */
 
 void table_admin_begin(struct world *world);
+void table_admin_switch(struct table_truth *self, const char *topic, const char *value);
+void table_admin_drop(struct table_truth *self, const struct table_record *record);
 void table_admin_add_configs(const struct plan *plan, struct arena *arena,
                              struct create_topics_request_topic *topic);
 

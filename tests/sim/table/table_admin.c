@@ -62,7 +62,7 @@ static void on_switched(void *context, enum err err, void *body, struct arena *a
         world_fail(context, "A1", "a table cannot be switched: %.*s", STR_ARG(message));
 }
 
-static void switch_table(struct table_truth *self, const char *topic, const char *value)
+void table_admin_switch(struct table_truth *self, const char *topic, const char *value)
 {
     struct arena arena = {0};
     struct incremental_alter_configs_request_config configs[] = {
@@ -89,7 +89,7 @@ static void on_dropped(void *context, enum err err, void *body, struct arena *ar
         world_say(context, "admin: drop a table: %s", kafka_error_name(response->error_code));
 }
 
-static void drop(struct table_truth *self, const struct table_record *record)
+void table_admin_drop(struct table_truth *self, const struct table_record *record)
 {
     const struct drop_table_request request = {.name = table_name_of(brokers_image(self->world), record),
                                                .table_id = record->id};
@@ -103,7 +103,7 @@ static void drop_some(struct table_truth *self)
 
     for (size_t at = 0; image_next_table(image, &at, &record);)
         if (table_status_of(image, &record) != TABLE_ACTIVE && prng_below(&self->prng, 2))
-            drop(self, &record);
+            table_admin_drop(self, &record);
 }
 
 /* ---- what to do next ---- */
@@ -115,9 +115,9 @@ static void review_topic(struct table_truth *self, const char *topic, bool switc
         return;
 
     if (!topic_wants_table(image, str_of(topic)))
-        switch_table(self, topic, "true");
+        table_admin_switch(self, topic, "true");
     else if (switches && prng_below(&self->prng, SWITCHED_ONE_IN) == 0)
-        switch_table(self, topic, "false");
+        table_admin_switch(self, topic, "false");
 }
 
 /* After the faults every topic has its table. */

@@ -32,21 +32,41 @@ void table_on_claim(struct world *world, const char *key, bool is_put)
         text_join(self->claim_key, sizeof self->claim_key, str_of(key), "");
 }
 
+static void put_claim(struct world *world, const struct table_claim *claim)
+{
+    const char *own = world->truth->tables->claim_key;
+    char key[STORE_KEY_MAX], name[TABLE_CLAIM_TEXT];
+    struct str folder = {own, (int32_t)(strrchr(own, '/') + 1 - own)};
+
+    text_join(key, sizeof key, folder, table_claim_print_name(claim, name));
+    table_store_add_empty(world, key);
+}
+
 void table_claim_as_other_copy(struct world *world)
 {
     struct table_truth *self = world->truth->tables;
-    char key[STORE_KEY_MAX], name[TABLE_CLAIM_TEXT];
     if (!self->claim_key[0] || self->has_other_copy)
         return;
 
-    struct table_claim claim = claim_of(world, self->claim_key);
-    struct str folder = {self->claim_key, (int32_t)(strrchr(self->claim_key, '/') + 1 - self->claim_key)};
-    claim.number += CLAIMS_AHEAD;
+    self->other_claim = claim_of(world, self->claim_key);
+    self->other_claim.number += CLAIMS_AHEAD;
     self->has_other_copy = true;
-    self->lost_generation = claim.generation;
+    self->lost_generation = self->other_claim.generation;
+    put_claim(world, &self->other_claim);
+}
 
-    text_join(key, sizeof key, folder, table_claim_print_name(&claim, name));
-    table_store_add_empty(world, key);
+void table_renew_other_claim(struct world *world)
+{
+    world->truth->tables->other_claim.number++;
+    put_claim(world, &world->truth->tables->other_claim);
+}
+
+void table_leave_lost_claim(struct world *world)
+{
+    struct table_claim claim = image_table_claim(brokers_image(world));
+    claim.number += CLAIMS_AHEAD;
+    claim.nonce = 0;
+    put_claim(world, &claim);
 }
 
 static bool has_inherited_files(const struct image *image)

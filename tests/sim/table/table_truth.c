@@ -361,6 +361,8 @@ void table_on_object(struct world *world, const char *key, const struct buf *byt
 
     if (!bytes && old)
         table_check_held(world, table, key, name);
+    if (!bytes && old && table->is_shared && is_needed(world, table, key, name))
+        world_fail(world, "W6", "n%d removes %s, which another copy of the cluster may need", machine, key);
     if (!bytes && old && table->record.role != TABLE_DROPPING && is_needed(world, table, key, name) &&
         !excused(table->was_dropping, "W3: a table was given up while its files were being deleted"))
         world_fail(world, "W3", "n%d removes %s, which a kept snapshot needs", machine, key);

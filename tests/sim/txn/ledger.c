@@ -165,6 +165,7 @@ static void end_txn(struct history *history, const struct record_batch *batch)
             continue;
         }
         written->fate = marker.commit ? FATE_COMMITTED : FATE_ABORTED;
+        written->marker_offset = batch->base_offset;
         if (history->compacted)
             keys_decided(history, written);
         vec_remove(&history->open, i);
