@@ -2,6 +2,7 @@
 #include "storage/plog.h"
 
 #include "common/bugs.h"
+#include "storage/ordered_scan.h"
 #include "storage/plog_changes.h"
 #include "storage/plog_rolling.h"
 #include "storage/plog_tiered.h"
@@ -219,16 +220,17 @@ enum err plog_restart(struct plog *log, int64_t offset)
  * batch with a damaged base offset, which no checksum covers. What is missing between the last good batch and
  * `offset` has to be fetched again, or this replica would hide that it was ever there.
  */
-static enum err find_cut(struct plog *log, struct segment *segment, int64_t from, int64_t offset,
-                         int64_t *pos, int64_t *end)
+static enum err find_cut(struct plog *log, size_t number, int64_t from, int64_t offset, int64_t *pos,
+                         int64_t *end)
 {
-    struct batch_scan scan;
+    const struct segment *segment = log->segments.items[number];
+    struct ordered_scan ordered;
     struct record_batch batch;
-    enum err err = segment_scan(segment, from, log->config.index_interval_bytes, false, &scan);
-    int64_t at = *pos = scan.pos;
+    enum err err = ordered_scan_begin(&ordered, log, number, from);
+    int64_t at = *pos = ordered.scan.pos;
     *end = segment->base;
-    while (!err && !(err = scan_next(&scan, &batch)) && batch_last_offset(&batch) < offset) {
-        at = scan.pos;
+    while (!err && !(err = ordered_scan_next(&ordered, &batch)) && batch_last_offset(&batch) < offset) {
+        at = ordered.scan.pos;
         if (batch.base_offset < segment->base)
             continue; /* Damaged as well: no log ends there. */
         *pos = at;
@@ -239,7 +241,7 @@ static enum err find_cut(struct plog *log, struct segment *segment, int64_t from
         *pos = at;
         *end = batch.base_offset;
     }
-    scan_free(&scan);
+    scan_free(&ordered.scan);
     return err == ERR_RANGE ? OK : err;
 }
 
@@ -268,9 +270,9 @@ enum err plog_begin_cut(struct plog *log, int64_t offset)
     size_t number = plog_segment_at(log, offset);
     struct segment *segment = log->segments.items[number];
     int64_t pos, end;
-    enum err err = find_cut(log, segment, offset - 1, offset, &pos, &end);
+    enum err err = find_cut(log, number, offset - 1, offset, &pos, &end);
     if (!err && pos > 0 && end == segment->base) /* The index has led to nothing good. */
-        err = find_cut(log, segment, INT64_MIN, offset, &pos, &end);
+        err = find_cut(log, number, INT64_MIN, offset, &pos, &end);
     if (!err && end < log->start_offset)
         return plog_begin_restart(log, log->start_offset);
     /* The producers of the new end come first: if they cannot be had, the log stays as it is. */

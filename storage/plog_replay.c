@@ -1,4 +1,5 @@
 /* plog_replay.c - the state of a log's producers, made anew from a snapshot and what follows it. */
+#include "storage/ordered_scan.h"
 #include "storage/plog.h"
 #include "storage/plog_changes.h"
 #include "storage/plog_recent.h"
@@ -122,31 +123,24 @@ static enum err load_snapshot(struct plog *log, int64_t most, struct producers *
     return err_may_pass(err) ? err : OK;
 }
 
-static enum err replay_segment(struct plog *log, struct segment *segment, int64_t from, int64_t end,
-                               int64_t index_from, struct producers *producers)
+static enum err replay_segment(struct plog *log, size_t number, int64_t from, int64_t end, int64_t index_from,
+                               struct producers *producers)
 {
-    int64_t pos = 0;
-    int32_t size;
-    if (from > segment->base) {
-        enum err err = plog_locate(log, segment, from, &pos, &size);
-        if (err)
-            return err == ERR_RANGE ? OK : err;
-    }
-    struct file *file;
-    enum err err = segment_file(segment, false, &file);
-    if (err)
-        return err;
-    struct batch_scan scan;
+    struct segment *segment = log->segments.items[number];
+    struct ordered_scan ordered;
     struct record_batch batch;
-    scan_init(&scan, file, pos, segment->size, false);
-    while (!(err = scan_next(&scan, &batch)) && batch.base_offset < end) {
+    enum err err = ordered_scan_begin(&ordered, log, number, from);
+    while (!err && !(err = ordered_scan_next(&ordered, &batch)) && batch.base_offset < end) {
+        if (batch_last_offset(&batch) < from)
+            continue;
+
         struct ended_txn ended;
         plog_cross_promotion(log, producers, batch.leader_epoch, batch.base_offset);
         if (producers_note(producers, &batch, 0, &ended) && ended.aborted && batch.base_offset >= index_from)
             vec_push(&segment->aborted, ((struct aborted_txn){ended.producer_id, ended.first_offset,
                                                               ended.last_offset, ended.stable_offset}));
     }
-    scan_free(&scan);
+    scan_free(&ordered.scan);
     return err == ERR_RANGE ? OK : err;
 }
 
@@ -184,7 +178,7 @@ static enum err replay(struct plog *log, int64_t end, int64_t most, int64_t inde
     enum err err = load_snapshot(log, most < end ? most : end, producers);
     int64_t from = producers->from;
     for (size_t i = plog_segment_at(log, from); !err && from < end && i < log->segments.count; i++)
-        err = replay_segment(log, log->segments.items[i], from, end, index_from, producers);
+        err = replay_segment(log, i, from, end, index_from, producers);
     return err;
 }
 

@@ -160,25 +160,21 @@ static void remove_garbage(struct follower_log *self)
 /* ---- truncating and restarting ---- */
 
 /*
- * No checksum covers a base offset. That of the last batch that is to stay gets a flipped bit, which takes it
- * out of its segment or past `offset`. Returns the byte's position, or -1 if there is no such batch or bit.
- *
- * The batch has no producer. Other damage of this kind goes unnoticed: see storage/README.md.
+ * No checksum covers a base offset. That of the last batch that is to stay gets a flipped bit. Returns the
+ * byte's position, or -1 if there is no such batch.
  */
 static int64_t flip_base_offset(struct follower_log *self, int64_t offset, struct buf **bytes, uint8_t *mask)
 {
     enum { OFFSET_BITS = 12, LOW_BYTE_AT = 7 };
     struct log_walk walk;
     log_walk_init(&walk, &self->machine, self->log, offset - 1);
-    if (offset == 0 || !log_walk_next(&walk) || walk.batch.producer_id >= 0)
+    if (offset == 0 || !log_walk_next(&walk))
         return -1;
 
     /* Half of the time it is the highest bit that is set. */
     int64_t base = walk.batch.base_offset;
     int64_t bit = base > 0 && draw(self, 2) ? 63 - __builtin_clzll((uint64_t)base) : draw(self, OFFSET_BITS);
     int64_t flipped = base ^ (1LL << bit);
-    if (flipped >= self->log->segments.items[walk.segment]->base && flipped <= offset)
-        return -1;
 
     world_say(self->machine.world, "--- the base offset %lld becomes %lld", (long long)walk.batch.base_offset,
               (long long)flipped);
