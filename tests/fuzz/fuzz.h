@@ -136,6 +136,7 @@ void fuzz_protobuf_record(const uint8_t *data, size_t size);
 
 /* table.c */
 void fuzz_table_record(const uint8_t *data, size_t size);
+void fuzz_table_pages(const uint8_t *data, size_t size);
 void fuzz_table_rows(const uint8_t *data, size_t size);
 void fuzz_table_state(const uint8_t *data, size_t size);
 

@@ -35,7 +35,7 @@ static void add_record(const struct parts *parts, struct str part, struct batch_
 
     const struct record_header header = {part, {NULL, -1}};
     batch_add(writer, &(struct record_data){.timestamp = (int64_t)parts->schema_count,
-                                            .key = {NULL, -1},
+                                            .key = {value.data, (int32_t)value.size},
                                             .value = {value.data, (int32_t)value.size},
                                             .headers = &header,
                                             .header_count = !names_schema});
@@ -73,6 +73,8 @@ static void serve_schema(const struct parts *parts, struct schema_cache *cache)
     struct buf path = {0}, body = {0};
     buf_printf(&path, "%.*s%c", STR_ARG(schema_cache_wanted(cache)), 0);
     size_t index = strtoul((const char *)path.data + strlen("/schemas/ids/"), NULL, 10) - 1;
+    if (strstr((const char *)path.data, "/subjects/"))
+        index = 0;
 
     if (index < SCHEMAS_MAX && parts->schemas[index].data) {
         static const char FORMATS[] = {[SCHEMA_AVRO] = 'A', [SCHEMA_JSON] = 'J', [SCHEMA_PROTOBUF] = 'P', 0};
@@ -89,35 +91,81 @@ static void serve_schema(const struct parts *parts, struct schema_cache *cache)
     buf_free(&body);
 }
 
-/* Each record has to give one row, in columns that can be stored. */
-static void copy_records(struct str input, const struct columns *columns)
+/* Decodes the file's pages, and copies every other row to a file with the table's last columns. */
+static void check_rewrite(const struct data_file *file, const struct columns *columns)
+{
+    struct arena arena = {0};
+    struct buf scratch = {0}, bytes = {0};
+    const struct table_state *index =
+        state_decode((struct bytes){file->bytes.data + file->entry.index_pos, file->entry.index_size},
+                     object_of_file(&file->entry), &arena);
+    struct columns *own = columns_read(index);
+    struct parquet_leaf *leaves = arena_zalloc(&arena, (size_t)own->leaf_count * sizeof *leaves);
+    const uint8_t is_deleted[RECORDS_MAX] = {[1] = true, [3] = true};
+    const uint8_t *chunk = file->bytes.data + PARQUET_MAGIC_SIZE;
+
+    bool is_one_page = true;
+    for (int32_t i = 0; i < own->leaf_count; chunk += index->chunks.items[i++].size) {
+        struct cursor in = cursor_of(chunk, (size_t)index->chunks.items[i].size);
+        int64_t count = parquet_read_page(own->leaves[i], &in, &leaves[i], &scratch);
+        verify(count > 0);
+        is_one_page &= count == file->entry.rows;
+    }
+
+    struct rows *rows = rows_new(columns);
+    struct table_state_file entry = file->entry;
+    if (is_one_page) {
+        verify(rows_add_stored(rows, &(struct stored_rows){own, leaves, entry.rows, is_deleted}));
+        rows_finish(rows, &arena, &entry, &bytes);
+        file_reader_check(&entry, &bytes);
+    }
+
+    for (int32_t i = 0; i < own->leaf_count; i++)
+        parquet_leaf_free(&leaves[i]);
+    rows_free(rows);
+    columns_free(own);
+    buf_free(&scratch);
+    buf_free(&bytes);
+    arena_free(&arena);
+}
+
+/* Each record has to give one row, in columns that can be stored. Only an event may give none. */
+static void copy_records(struct str input, const struct columns *columns, enum table_mode mode)
 {
     struct parts parts = {0};
     struct arena arena = {0};
     struct table_state_position position = {0};
-    struct table_state state = {.sequence = 1, .positions = {&position, 1}};
-    struct table_copy copy = {.state = &state,
-                              .arena = &arena,
-                              .columns = columns_clone(columns),
-                              .topic = STR("t"),
-                              .file_size = INT32_MAX};
+    struct table_state state = {.sequence = 1, .mode = (int8_t)mode, .positions = {&position, 1}};
+    struct table_copy copy = {
+        .state = &state,
+        .arena = &arena,
+        .decoding = {.columns = columns_clone(columns), .topic = STR("t"), .mode = mode, .is_typed = true},
+        .limits = TABLE_LIMITS};
     split(input, &parts);
 
     const struct fetch_response_partition fetched = {
         .last_stable_offset = parts.record_count,
         .records = {.data = parts.batch.data, .size = (int32_t)parts.batch.size}};
     enum copy_result result;
-    while ((result = copy_fetched(&copy, &fetched)) == COPY_WANTS_SCHEMA)
-        serve_schema(&parts, copy.cache);
+    while ((result = copy_fetched(&copy, &fetched)) == COPY_WANTS_SCHEMA || copy.decoding.next_columns) {
+        if (result == COPY_WANTS_SCHEMA) {
+            serve_schema(&parts, copy.decoding.wanting);
+        } else {
+            copy_end_file(&copy);
+            decoding_take_columns(&copy.decoding);
+        }
+    }
     verify(result == COPY_DONE);
     copy_end_file(&copy);
 
     int64_t rows = 0;
     for (size_t i = 0; i < copy.files.count; i++) {
         file_reader_check(&copy.files.items[i].entry, &copy.files.items[i].bytes);
+        check_rewrite(&copy.files.items[i], copy.decoding.columns);
         rows += copy.files.items[i].entry.rows;
     }
-    verify(rows == parts.record_count && position.offset == rows && state.gap_count == 0);
+    verify(rows == parts.record_count || mode != TABLE_APPENDS);
+    verify(position.offset == parts.record_count && state.gap_count == 0);
 
     table_copy_free(&copy);
     buf_free(&parts.batch);
@@ -127,8 +175,41 @@ static void copy_records(struct str input, const struct columns *columns)
 void fuzz_table_rows(const uint8_t *data, size_t size)
 {
     struct columns *columns = columns_new();
-    copy_records((struct str){(const char *)data, (int32_t)size}, columns);
+    for (int mode = TABLE_APPENDS; mode < TABLE_MODES; mode += mode == TABLE_APPENDS ? TABLE_UPSERTS : 1)
+        copy_records((struct str){(const char *)data, (int32_t)size}, columns, (enum table_mode)mode);
     columns_free(columns);
+}
+
+/* ---- pages ---- */
+
+/* The input is a page's body, which gets a valid header, and is also tried as a chunk of a delete file. */
+void fuzz_table_pages(const uint8_t *data, size_t size)
+{
+    static const struct column COLUMNS[] = {{.kind = SHAPE_LONG},
+                                            {.kind = SHAPE_BOOLEAN, .definition = 1},
+                                            {.kind = SHAPE_STRING, .definition = 3, .repetition = 1}};
+    struct parquet_leaf written = {0}, read = {0};
+    struct buf scratch = {0};
+    row_list rows = {0};
+    int32_t count = size > 0 ? 1 + data[0] : 1;
+
+    buf_put_zero(&written.levels, (size_t)count * sizeof(struct parquet_level));
+    buf_put(&written.values, data + (size > 0), size - (size > 0));
+    parquet_close_page(&COLUMNS[0], &written, &scratch);
+    for (size_t i = 0; i < countof(COLUMNS); i++) {
+        struct cursor in = cursor_of(written.pages.data, written.pages.size);
+        verify(parquet_read_page(&COLUMNS[i], &in, &read, &scratch) <= count);
+    }
+
+    const struct table_state_delete deletes = {.rows = count};
+    const struct bytes chunks[] = {{written.pages.data, (int32_t)written.pages.size}, {data, (int32_t)size}};
+    for (size_t i = 0; i < countof(chunks); i++, rows.count = 0)
+        verify(!deletes_read(chunks[i], &deletes, FILE_ROWS_MAX, &rows) || rows.count == (size_t)count);
+
+    parquet_leaf_free(&written);
+    parquet_leaf_free(&read);
+    buf_free(&scratch);
+    vec_free(&rows);
 }
 
 /* ---- states ---- */
@@ -136,8 +217,12 @@ void fuzz_table_rows(const uint8_t *data, size_t size)
 static void write_iceberg_files(const struct table_state *state, const struct columns *columns)
 {
     struct buf out = {0};
-    iceberg_put_manifest(state, columns, &out);
-    iceberg_put_manifest_list(state, (int64_t)out.size, &out);
+    const struct removals none = {0};
+    const struct manifest_summary newest[] = {
+        iceberg_put_manifest(state, columns, CONTENT_DATA, &none, &out),
+        iceberg_put_manifest(state, columns, CONTENT_DELETES, &none, &out)};
+    iceberg_put_manifest_list(state, newest, &out);
+    columns_put_notes(columns, &out);
     iceberg_put_metadata(state, columns, (struct uuid){0}, &out);
     column_put_type(columns->root, &out);
     buf_free(&out);
@@ -159,9 +244,10 @@ static void check_merge(struct table_state *state, struct arena *arena, const st
 
 static void check_upkeep(const struct loaded_state *loaded, int64_t retention_ms)
 {
-    const struct table_limits limits = {1 << 20, 4 << 20, 3, 5};
+    const struct table_limits limits = {1 << 20, 4 << 20, 3, 5, 1000, 100, 0};
     const struct table_ages ages = {retention_ms, loaded->state->time_ms - retention_ms,
-                                    loaded->state->time_ms};
+                                    loaded->state->time_ms, loaded->state->time_ms};
+    struct removals removals = {0};
     struct table_state state = *loaded->state;
     struct arena arena = {0};
 
@@ -172,10 +258,12 @@ static void check_upkeep(const struct loaded_state *loaded, int64_t retention_ms
     const struct table_state moved = upkeep_split_files(&state, &arena, &limits);
     verify(state_totals(&state).rows + state_describe_manifest(&moved).rows == rows);
 
-    upkeep_drop_files(&state, &arena, &ages);
+    upkeep_drop_files(&state, &arena, &ages, &removals);
     verify(upkeep_has_expired_files(&state, &ages) == (upkeep_expired_manifest(&state, &ages) >= 0));
 
-    upkeep_add_snapshot(&state, &arena, TABLE_DELETE);
+    upkeep_add_snapshot(&state, &arena, TABLE_DELETE, &removals);
+    vec_free(&removals.files);
+    vec_free(&removals.deletes);
     upkeep_expire_snapshots(&state, &ages);
     verify(vec_last(&state.snapshots).id == state.nonce);
 
@@ -193,7 +281,8 @@ static void check_key(const uint8_t *data, size_t size)
     mem_free(key);
 }
 
-/* An input is a state without its version and its checksum. It is also tried as a key. */
+/* An input is a state without its checksum and its version, which its nonce chooses. It is also tried as a
+ * key. */
 void fuzz_table_state(const uint8_t *data, size_t size)
 {
     struct cursor in = cursor_of(data, size);
@@ -203,7 +292,7 @@ void fuzz_table_state(const uint8_t *data, size_t size)
     check_key(data, size);
 
     struct buf bytes = {0};
-    buf_put_u16(&bytes, 0);
+    buf_put_u16(&bytes, name.nonce % 4 == 2);
     buf_put(&bytes, data, size);
     buf_put_u32(&bytes, crc32c(0, bytes.data, bytes.size));
     struct loaded_state *loaded = loaded_state_take(&bytes, name);
@@ -215,7 +304,7 @@ void fuzz_table_state(const uint8_t *data, size_t size)
     check_upkeep(loaded, 3600000);
     copy_records(STR("A{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"a\",\"type\":\"long\"},"
                      "{\"name\":\"m\",\"type\":{\"type\":\"map\",\"values\":\"float\"}}]}\0360\2\0\036text"),
-                 loaded->columns);
+                 loaded->columns, (enum table_mode)loaded->state->mode);
     loaded_state_unref(loaded);
 }
 

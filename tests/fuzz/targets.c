@@ -88,6 +88,7 @@ const struct fuzz_target fuzz_targets[] = {
 
     /* Iceberg tables. */
     {"table_record", fuzz_table_record},
+    {"table_pages", fuzz_table_pages},
     {"table_rows", fuzz_table_rows},
     {"table_state", fuzz_table_state},
 };

@@ -89,20 +89,27 @@ static bool visit_value(const struct doc *doc, struct schema_visitor *visitor, c
     return visitor->end(visitor, value.kind) || avro_relay_refusal(error, path, visitor);
 }
 
+enum err json_visit(const struct doc *value, struct schema_visitor *visitor, struct buf *why)
+{
+    struct avro_error error = {.why = why};
+    visit_value(value, visitor, NULL, &error);
+    return error.err;
+}
+
 /* The record is not validated. */
 static enum err visit(const struct schema *schema, struct str payload, struct schema_visitor *visitor,
                       struct buf *why)
 {
     struct arena arena = {0};
-    struct avro_error error = {.why = why};
+    enum err err = OK;
     (void)schema;
 
-    const struct doc *value = schema_parse_record(payload, &arena, &error.err, why);
+    const struct doc *value = schema_parse_record(payload, &arena, &err, why);
     if (value)
-        visit_value(value, visitor, NULL, &error);
+        err = json_visit(value, visitor, why);
 
     arena_free(&arena);
-    return error.err;
+    return err;
 }
 
 static enum err encode(const struct schema *base, const struct schema_input *input, struct buf *out,

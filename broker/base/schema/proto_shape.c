@@ -70,6 +70,7 @@ static void fill_struct(struct shape_builder *builder, const struct proto_messag
                         struct shape *shape)
 {
     shape->kind = SHAPE_STRUCT;
+    shape->type_name = arena_str(builder->arena, message->full_name);
     if (!shape_open(builder, shape, message, (int32_t)message->by_number.count))
         return;
 

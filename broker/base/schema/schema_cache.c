@@ -303,7 +303,7 @@ static void name_target(struct buf *target, const struct schema_field *field, co
     if (id->is_guid) {
         char guid[SCHEMA_GUID_TEXT_SIZE];
         schema_guid_print(id->guid, guid);
-        buf_printf(target, "/schemas/guids/%s", guid);
+        buf_printf(target, "/schemas/guids/%s?withId=true", guid);
         return;
     }
 
@@ -354,7 +354,7 @@ struct str schema_cache_payload(struct schema_cache *cache, const struct schema_
 }
 
 enum schema_outcome schema_cache_find(struct schema_cache *cache, const struct schema_field *field,
-                                      const struct schema **schema, struct buf *why)
+                                      struct schema_found *found, struct buf *why)
 {
     struct schema_id id;
     struct entry *entry;
@@ -363,7 +363,26 @@ enum schema_outcome schema_cache_find(struct schema_cache *cache, const struct s
 
     name_target(&cache->target, field, &id);
     enum schema_outcome outcome = find_schema(cache, &entry, why);
-    *schema = outcome == SCHEMA_DONE ? entry->parsed : NULL;
+    *found = (struct schema_found){.id = id.id};
+    if (outcome == SCHEMA_DONE)
+        *found = (struct schema_found){entry->parsed, id.is_guid ? entry->id : id.id};
+    return outcome;
+}
+
+enum schema_outcome schema_cache_choose(struct schema_cache *cache, const struct schema_choice *choice,
+                                        struct schema_found *found, struct buf *why)
+{
+    cache->target.size = 0;
+    buf_put_str(&cache->target, STR("/subjects/"));
+    schema_put_segment(&cache->target, choice->subject);
+    buf_put_str(&cache->target, STR("/versions/"));
+    buf_put_decimal(&cache->target, choice->version);
+
+    struct entry *entry;
+    enum schema_outcome outcome = find_schema(cache, &entry, why);
+    *found = (struct schema_found){.id = -1};
+    if (outcome == SCHEMA_DONE)
+        *found = (struct schema_found){entry->parsed, entry->id};
     return outcome;
 }
 
@@ -399,23 +418,17 @@ enum schema_outcome schema_cache_encode(struct schema_cache *cache, const struct
                                         const struct schema_input *input, struct schema_result *result)
 {
     begin_result(result);
-    cache->target.size = 0;
-    buf_put_str(&cache->target, STR("/subjects/"));
-    schema_put_segment(&cache->target, choice->subject);
-    buf_put_str(&cache->target, STR("/versions/"));
-    buf_put_decimal(&cache->target, choice->version);
-
-    struct entry *entry;
-    enum schema_outcome outcome = find_schema(cache, &entry, &result->why);
+    struct schema_found found;
+    enum schema_outcome outcome = schema_cache_choose(cache, choice, &found, &result->why);
     if (outcome != SCHEMA_DONE)
         return outcome;
-    if (entry->id < 0) {
+    if (found.id < 0) {
         buf_printf(&result->why, "The schema registry's response has no schema id.");
         return SCHEMA_FAILED;
     }
 
-    result->type = entry->source.type;
-    result->id = entry->id;
+    result->type = found.schema->type;
+    result->id = found.id;
     if (input->message.size > 0 && result->type != SCHEMA_PROTOBUF) {
         buf_printf(&result->why, "A message name is only for Protobuf, but the schema is of type %s.",
                    schema_type_name(result->type));
@@ -423,8 +436,8 @@ enum schema_outcome schema_cache_encode(struct schema_cache *cache, const struct
     }
 
     buf_put_u8(&result->data, 0);
-    buf_put_u32(&result->data, (uint32_t)entry->id);
-    if (!schema_encode(entry->parsed, input, &result->data, &result->why))
+    buf_put_u32(&result->data, (uint32_t)found.id);
+    if (!schema_encode(found.schema, input, &result->data, &result->why))
         return SCHEMA_DONE;
 
     result->data.size = 0;

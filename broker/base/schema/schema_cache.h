@@ -43,9 +43,14 @@ struct schema_field {
 
 bool schema_field_id(const struct schema_field *field, struct schema_id *id); /* false: SCHEMA_ABSENT. */
 
-/* For schema_visit(). The schema lives until the cache is asked for another. `why` has to be empty. */
+struct schema_found {
+    const struct schema *schema; /* It lives until the cache is asked for another. NULL: there is none. */
+    int32_t id;                  /* Also of one that a GUID names. -1: the registry has not said. */
+};
+
+/* For schema_visit(). `why` has to be empty. */
 enum schema_outcome schema_cache_find(struct schema_cache *cache, const struct schema_field *field,
-                                      const struct schema **schema, struct buf *why);
+                                      struct schema_found *found, struct buf *why);
 /* What follows the field's id. It lives until the next call. */
 struct str schema_cache_payload(struct schema_cache *cache, const struct schema_field *field,
                                 const struct schema_id *id);
@@ -70,6 +75,8 @@ struct schema_choice {
     int32_t version; /* -1: the latest when it was first asked for. */
 };
 
+enum schema_outcome schema_cache_choose(struct schema_cache *cache, const struct schema_choice *choice,
+                                        struct schema_found *found, struct buf *why);
 enum schema_outcome schema_cache_encode(struct schema_cache *cache, const struct schema_choice *choice,
                                         const struct schema_input *input, struct schema_result *result);
 

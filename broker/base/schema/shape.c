@@ -27,10 +27,19 @@ void shape_close(struct shape_builder *builder)
     builder->depth--;
 }
 
-struct shape *schema_shape(const struct schema *schema, struct str payload, struct arena *arena,
-                           struct buf *why)
+struct shape *shape_finish(const struct shape_builder *builder, struct shape *root, struct buf *why)
 {
-    struct shape_builder builder = {.arena = arena};
+    if (builder->count <= SHAPE_COUNT_MAX)
+        return root;
+
+    buf_printf(why, "The schema has more than %d fields, counting nested ones.", SHAPE_COUNT_MAX);
+    return NULL;
+}
+
+struct shape *schema_shape(const struct shape_request *request, struct arena *arena, struct buf *why)
+{
+    const struct schema *schema = request->schema;
+    struct shape_builder builder = {.arena = arena, .knows_connect = request->knows_connect};
     struct shape *shape = arena_zalloc(arena, sizeof *shape);
 
     if (schema->type == SCHEMA_AVRO)
@@ -38,11 +47,6 @@ struct shape *schema_shape(const struct schema *schema, struct str payload, stru
     else if (schema->type == SCHEMA_JSON)
         json_schema_shape(&builder, schema, shape);
     else
-        proto_shape(&builder, schema, payload, shape);
-
-    if (builder.count <= SHAPE_COUNT_MAX)
-        return shape;
-
-    buf_printf(why, "The schema has more than %d fields, counting nested ones.", SHAPE_COUNT_MAX);
-    return NULL;
+        proto_shape(&builder, schema, request->payload, shape);
+    return shape_finish(&builder, shape, why);
 }

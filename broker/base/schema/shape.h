@@ -36,17 +36,37 @@ enum shape_kind {
     SHAPE_KINDS,
 };
 
+/* How Kafka Connect writes a value that a format has no type for. */
+enum shape_form {
+    FORM_PLAIN,
+    FORM_TICKS,      /* A date or time is an integer, with `form_digits` of them after the seconds. */
+    FORM_BASE64,     /* Bytes are a string. */
+    FORM_UNSCALED,   /* A decimal of the scale `form_digits` is a number, bytes, or bytes in base64. */
+    FORM_WITH_SCALE, /* A decimal is a record of its scale and such bytes. */
+};
+
+#define SHAPE_JSON_OBJECT "{}" /* The type name of each object in JSON. */
+#define SHAPE_BRANCH_MARK '#'  /* The identity of a union's branch is this and its type's full name. */
+
 struct shape {
     enum shape_kind kind;
     int32_t precision, scale; /* Of a decimal. */
-    bool is_union;            /* Of a struct: its members are the branches of an Avro union. */
+    bool is_time_of_day;      /* Of a long: it counts microseconds. */
+    enum shape_form form;
+    int32_t form_digits;
+
+    /* Of a struct. */
+    bool is_union; /* Its members are the branches of an Avro union. */
+    struct str type_name;
+    const struct str *type_aliases;
+    int32_t type_alias_count;
 
     int32_t schema_id; /* Of the root, if its user sets it. */
 
     /* Of a member of a struct. */
     int32_t key; /* As the visitor gets it. The keys of a struct's members ascend. */
     struct str name;
-    struct str identity; /* Protobuf's "MESSAGE#NUMBER", which outlasts a new name. Otherwise empty. */
+    struct str identity; /* Protobuf's "MESSAGE#NUMBER", which outlasts a new name; a branch's; or empty. */
     const struct str *aliases;
     int32_t alias_count;
     bool has_zero;        /* If the record lacks it, it is zero or empty, and not null. */
@@ -56,17 +76,20 @@ struct shape {
     int32_t child_count;
 };
 
-/*
- * The shape of a payload, which matters only for Protobuf's message indexes. It lives in `arena`, and does
- * not point into the schema. NULL: `why` has the reason.
- */
-struct shape *schema_shape(const struct schema *schema, struct str payload, struct arena *arena,
-                           struct buf *why);
+struct shape_request {
+    const struct schema *schema;
+    struct str payload; /* It matters only for Protobuf's message indexes. */
+    bool knows_connect; /* The names of connect_shape.h count. */
+};
+
+/* The shape lives in `arena`, and does not point into the schema. NULL: `why` has the reason. */
+struct shape *schema_shape(const struct shape_request *request, struct arena *arena, struct buf *why);
 
 /* ---- for the three formats ---- */
 
 struct shape_builder {
     struct arena *arena;
+    bool knows_connect;
     int32_t count;
     int depth;
     const void *open[SHAPE_DEPTH_MAX]; /* The types of the containers around the present shape. */
@@ -78,6 +101,8 @@ struct shape_builder {
  */
 bool shape_open(struct shape_builder *builder, struct shape *shape, const void *type, int32_t child_count);
 void shape_close(struct shape_builder *builder);
+/* Returns the root, or NULL as schema_shape() does. */
+struct shape *shape_finish(const struct shape_builder *builder, struct shape *root, struct buf *why);
 
 void avro_shape(struct shape_builder *builder, const struct schema *schema, struct shape *shape);
 void json_schema_shape(struct shape_builder *builder, const struct schema *schema, struct shape *shape);

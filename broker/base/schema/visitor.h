@@ -12,6 +12,7 @@
 #include "broker/base/schema/schema.h"
 
 struct avro_type;
+struct doc;
 
 enum value_kind {
     VALUE_NULL,
@@ -61,5 +62,7 @@ bool visitor_refuse(struct schema_visitor *visitor, enum err err, const char *fo
 /* `payload` and the errors are those of schema_decode(). After an error, containers may be left open. */
 NODISCARD enum err schema_visit(const struct schema *schema, struct str payload,
                                 struct schema_visitor *visitor, struct buf *why);
+/* The same for JSON that is parsed. */
+NODISCARD enum err json_visit(const struct doc *value, struct schema_visitor *visitor, struct buf *why);
 
 #endif

@@ -59,7 +59,7 @@ void call_put_version(struct registry_call *call, const struct registry_version 
         text_put_string(out, "subject", version->subject);
     if (view != VIEW_GUID)
         text_put_number(out, "version", version->number);
-    if (view == VIEW_VERSION)
+    if (view == VIEW_VERSION || (view == VIEW_GUID && call_flag(call, "withId")))
         text_put_number(out, "id", version->id);
 
     text_put_string(out, "guid", str_of(guid));

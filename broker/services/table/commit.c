@@ -28,8 +28,8 @@ static enum err add_full_manifest(struct next_commit *commit, const struct table
     struct buf bytes = {0};
     manifest.number = commit->manifest_count;
 
-    iceberg_put_manifest(&list, commit->columns, &bytes);
-    manifest.size = (int64_t)bytes.size;
+    manifest.size =
+        iceberg_put_manifest(&list, commit->columns, CONTENT_DATA, &(struct removals){0}, &bytes).size;
     enum err err = put_and_clear(commit, OBJECT_MANIFEST, manifest.number, &bytes);
 
     state_encode(&list, &bytes);
@@ -42,29 +42,44 @@ static enum err add_full_manifest(struct next_commit *commit, const struct table
     return err;
 }
 
+/* Any file of an upsert table may get deletes, so all stay in the newest manifest. */
 static enum err split_newest_manifest(struct next_commit *commit)
 {
+    if (state_has_upserts(&commit->state))
+        return OK;
+
     const struct table_state moved = upkeep_split_files(&commit->state, &commit->arena, &commit->limits);
     mark_if(moved.files.count > 0, "tables", "files of a table move to a full manifest");
     return moved.files.count > 0 ? add_full_manifest(commit, &moved) : OK;
 }
 
-static enum err drop_from_full_manifest(struct next_commit *commit, int32_t index)
+/* Takes a full manifest out of the state, and reads its files. */
+static enum err take_full_manifest(struct next_commit *commit, int32_t index, struct table_state **listed)
 {
-    struct table_state *state = &commit->state, *listed = NULL;
+    struct table_state *state = &commit->state;
     const struct table_state_manifest old = state->manifests.items[index];
     struct object_name name = object_of_manifest(&old, OBJECT_FILE_LIST);
 
     enum err err = objects_get_state(commit->access, name, (struct object_range){0, old.list_size},
-                                     &commit->arena, &listed);
-    if (err || listed->schema_id != old.number)
+                                     &commit->arena, listed);
+    if (err || (*listed)->schema_id != old.number)
         return err ? err : objects_report_damage(commit->access, name);
 
-    mark_reached("tables", "files of a full manifest expire");
     state->manifests.items =
         state_grow(&commit->arena, state->manifests.items, state->manifests.count, sizeof old);
     vec_remove(&state->manifests, index);
-    upkeep_drop_files(listed, &commit->arena, &commit->ages);
+    return OK;
+}
+
+static enum err drop_from_full_manifest(struct next_commit *commit, int32_t index)
+{
+    struct table_state *listed = NULL;
+    enum err err = take_full_manifest(commit, index, &listed);
+    if (err)
+        return err;
+
+    mark_reached("tables", "files of a full manifest expire");
+    upkeep_drop_files(listed, &commit->arena, &commit->ages, &commit->removals);
     return listed->files.count > 0 ? add_full_manifest(commit, listed) : OK;
 }
 
@@ -72,17 +87,20 @@ static enum err drop_from_full_manifest(struct next_commit *commit, int32_t inde
 
 static enum err add_snapshot(struct next_commit *commit, enum table_operation operation)
 {
+    struct manifest_summary newest[MANIFEST_CONTENTS];
     struct buf bytes = {0};
     enum err err = OK;
-    upkeep_add_snapshot(&commit->state, &commit->arena, operation);
+    upkeep_add_snapshot(&commit->state, &commit->arena, operation, &commit->removals);
 
-    iceberg_put_manifest(&commit->state, commit->columns, &bytes);
-    int64_t size = (int64_t)bytes.size;
-    if (commit->state.files.count > 0)
-        err = put_and_clear(commit, OBJECT_MANIFEST, 0, &bytes);
+    for (int content = 0; content < MANIFEST_CONTENTS; content++) {
+        newest[content] = iceberg_put_manifest(&commit->state, commit->columns,
+                                               (enum manifest_content)content, &commit->removals, &bytes);
+        if (!err && !manifest_is_empty(&newest[content]))
+            err = put_and_clear(commit, OBJECT_MANIFEST, content, &bytes);
+        bytes.size = 0;
+    }
 
-    bytes.size = 0;
-    iceberg_put_manifest_list(&commit->state, size, &bytes);
+    iceberg_put_manifest_list(&commit->state, newest, &bytes);
     if (!err)
         err = put_and_clear(commit, OBJECT_MANIFEST_LIST, 0, &bytes);
     buf_free(&bytes);
@@ -95,6 +113,10 @@ static enum err put_state(struct next_commit *commit)
     struct buf bytes = {0};
     upkeep_expire_snapshots(&commit->state, &commit->ages);
     columns_write(commit->columns, &commit->arena, &commit->state);
+
+    bool is_typed = state_is_converting(&commit->state) || columns_have_integer_decimals(commit->columns);
+    if (is_typed && commit->state.mode == TABLE_APPENDS)
+        commit->state.mode = TABLE_APPENDS_TYPED;
     state_encode(&commit->state, &bytes);
 
     /* A state that could not be read back is never committed. */
@@ -112,6 +134,84 @@ static enum err put_state(struct next_commit *commit)
     return objects_put(commit->access, name, &commit->written->bytes);
 }
 
+/* ---- converting ---- */
+
+static void begin_converting(struct next_commit *commit, const struct columns *next)
+{
+    struct table_state *state = &commit->state;
+    struct buf json = {0};
+    columns_put_json(commit->columns, &json);
+
+    mark_reached("tables,table-schemas", "the files of a table are converted");
+    state->converts_since = state->sequence;
+    state->former_schema_id = commit->columns->schema_id;
+    state->former_schema = arena_str(&commit->arena, buf_text(&json));
+    commit->columns = next;
+    buf_free(&json);
+}
+
+static int32_t first_unconverted_file(const struct table_state *state)
+{
+    for (int32_t i = 0; i < state->files.count; i++)
+        if (state->files.items[i].schema_id <= state->former_schema_id)
+            return i;
+    return -1;
+}
+
+static int32_t first_unconverted_manifest(const struct table_state *state)
+{
+    for (int32_t i = 0; i < state->manifests.count; i++)
+        if (state->manifests.items[i].sequence <= state->converts_since)
+            return i;
+    return -1;
+}
+
+/* The converted files make room for those of the next full manifest. */
+static enum err open_full_manifest(struct next_commit *commit, int32_t index)
+{
+    struct table_state *state = &commit->state, *listed = NULL;
+    enum err err = split_newest_manifest(commit);
+    if (!err)
+        err = take_full_manifest(commit, index, &listed);
+    if (err)
+        return err;
+
+    size_t own = (size_t)state->files.count, added = (size_t)listed->files.count;
+    struct table_state_file *files = arena_alloc(&commit->arena, (own + added) * sizeof *files);
+    for (size_t i = 0; i < own + added; i++)
+        files[i] = i < added ? listed->files.items[i] : state->files.items[i - added];
+
+    state->files.items = files;
+    state->files.count += listed->files.count;
+    return OK;
+}
+
+static enum err convert_some(struct next_commit *commit)
+{
+    struct table_state *state = &commit->state;
+    int32_t manifest = first_unconverted_manifest(state), index;
+    enum err err =
+        first_unconverted_file(state) < 0 && manifest >= 0 ? open_full_manifest(commit, manifest) : OK;
+
+    int64_t size = 0;
+    for (int count = 0; !err && (index = first_unconverted_file(state)) >= 0; count++) {
+        if (size >= commit->limits.merged_size || count >= commit->limits.merged_files)
+            return OK;
+        size += state->files.items[index].size;
+        err = rewrite_files(commit, &(struct merge_plan){{index}, 1});
+    }
+    if (err || first_unconverted_manifest(state) >= 0)
+        return err;
+
+    state->converts_since = state->former_schema_id = 0;
+    state->former_schema = STR("");
+    commit->removals.files.count = commit->removals.deletes.count = 0;
+
+    err = add_snapshot(commit, TABLE_OVERWRITE);
+    vec_last(&state->snapshots).parent_id = 0;
+    return err;
+}
+
 /* ---- the kinds of commits ---- */
 
 /* The last commit was published. If it no longer is, the next run finds out what else is missing. */
@@ -127,10 +227,11 @@ static enum err check_last_commit(struct table_access *access)
     return ERR_MISSING;
 }
 
-enum err commit_append(struct next_commit *commit, struct table_copy *copy)
+enum err commit_append(struct next_commit *commit, struct table_copy *copy, bool is_complete)
 {
+    bool has_deleted = false;
     copy_end_file(copy);
-    commit->columns = copy->columns;
+    commit->columns = copy->decoding.columns;
 
     enum err err = check_last_commit(commit->access);
     if (!err)
@@ -143,8 +244,14 @@ enum err commit_append(struct next_commit *commit, struct table_copy *copy)
         buf_free(&file->bytes);
     }
 
+    if (!err && copy->changes.count > 0)
+        err = upsert_commit(commit, &copy->changes, is_complete, &has_deleted);
+
+    enum table_operation with_deletes = copy->files.count > 0 ? TABLE_OVERWRITE : TABLE_DELETE;
     if (!err)
-        err = add_snapshot(commit, TABLE_APPEND);
+        err = add_snapshot(commit, has_deleted ? with_deletes : TABLE_APPEND);
+    if (!err && copy->decoding.next_columns)
+        begin_converting(commit, copy->decoding.next_columns);
     return err ? err : put_state(commit);
 }
 
@@ -163,7 +270,12 @@ static bool can_drop_later(const struct table_state *state, const struct table_l
 enum upkeep_kind commit_choose_upkeep(const struct table_state *state, const struct table_limits *limits,
                                       const struct table_ages *ages)
 {
-    bool can_merge = upkeep_plan_merge(state, limits, ages).count > 0;
+    if (state_is_converting(state))
+        return UPKEEP_CONVERT;
+    if (state_has_upserts(state) && upkeep_plan_rewrite(state, limits, ages).count > 0)
+        return UPKEEP_REWRITE;
+
+    bool can_merge = !state_has_upserts(state) && upkeep_plan_merge(state, limits, ages).count > 0;
     if (upkeep_has_expired_files(state, ages))
         return can_merge && can_drop_later(state, limits, ages) ? UPKEEP_MERGE : UPKEEP_DROP_FILES;
     if (can_merge)
@@ -181,20 +293,28 @@ enum err commit_upkeep(struct next_commit *commit, enum upkeep_kind kind)
     if (kind == UPKEEP_MERGE) {
         struct merge_plan plan = upkeep_plan_merge(&commit->state, &commit->limits, &commit->ages);
         err = merge_files(commit, &plan);
+    } else if (kind == UPKEEP_REWRITE) {
+        struct merge_plan plan = upkeep_plan_rewrite(&commit->state, &commit->limits, &commit->ages);
+        err = rewrite_files(commit, &plan);
+    } else if (kind == UPKEEP_CONVERT) {
+        err = convert_some(commit);
     } else if (kind == UPKEEP_DROP_FILES) {
         int32_t index = upkeep_expired_manifest(&commit->state, &commit->ages);
-        upkeep_drop_files(&commit->state, &commit->arena, &commit->ages);
+        upkeep_drop_files(&commit->state, &commit->arena, &commit->ages, &commit->removals);
         err = index >= 0 ? drop_from_full_manifest(commit, index) : OK;
     }
 
-    if (!err && kind != UPKEEP_EXPIRE_SNAPSHOTS)
-        err = add_snapshot(commit, kind == UPKEEP_MERGE ? TABLE_REPLACE : TABLE_DELETE);
+    if (!err && kind != UPKEEP_EXPIRE_SNAPSHOTS && kind != UPKEEP_CONVERT)
+        err = add_snapshot(commit, kind == UPKEEP_DROP_FILES ? TABLE_DELETE : TABLE_REPLACE);
     return err ? err : put_state(commit);
 }
 
 void commit_free(struct next_commit *commit)
 {
     loaded_state_unref(commit->written);
+    vec_free(&commit->removals.files);
+    vec_free(&commit->removals.deletes);
+    vec_free(&commit->key_parts);
     arena_free(&commit->arena);
     *commit = (struct next_commit){0};
 }

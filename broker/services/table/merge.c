@@ -24,24 +24,45 @@ static const struct table_state_file *source_at(const struct merging *self, int3
     return &self->commit->state.files.items[self->plan->indexes[i]];
 }
 
-static bool is_index_of(const struct merging *self, const struct table_state *index,
-                        const struct table_state_file *file)
+enum err commit_read_index(struct next_commit *commit, const struct table_state_file *file,
+                           struct arena *arena, struct table_state **index)
 {
-    int64_t left = file->index_pos - PARQUET_MAGIC_SIZE;
-    for (int32_t i = 0; i < index->chunks.count && left >= 0; i++)
-        left = index->chunks.items[i].size > 0 ? left - index->chunks.items[i].size : -1;
+    enum err err = objects_get_state(commit->access, object_of_file(file),
+                                     (struct object_range){file->index_pos, file->index_size}, arena, index);
+    if (err)
+        return err;
 
-    return left == 0 && index->schema_id == file->schema_id && self->columns &&
-           index->chunks.count == self->columns->leaf_count;
+    int64_t left = file->index_pos - PARQUET_MAGIC_SIZE;
+    for (int32_t i = 0; i < (*index)->chunks.count && left >= 0; i++)
+        left = (*index)->chunks.items[i].size > 0 ? left - (*index)->chunks.items[i].size : -1;
+
+    bool is_its_own = left == 0 && (*index)->schema_id == file->schema_id;
+    return is_its_own ? OK : objects_report_damage(commit->access, object_of_file(file));
+}
+
+enum err commit_read_chunks(struct next_commit *commit, const struct table_state_file *file,
+                            const struct table_state *index, const struct iovec *parts)
+{
+    struct object_name name = object_of_file(file);
+    enum err err = objects_get(commit->access, name, PARQUET_MAGIC_SIZE, parts, index->chunks.count);
+    for (int32_t c = 0; !err && c < index->chunks.count; c++)
+        if (crc32c(0, parts[c].iov_base, parts[c].iov_len) != index->chunks.items[c].crc)
+            err = objects_report_damage(commit->access, name);
+    return err;
+}
+
+void commit_replace(struct next_commit *commit, const struct merge_plan *plan,
+                    const struct table_state_file *result)
+{
+    for (int32_t i = 0; i < plan->count; i++)
+        removals_add_file(&commit->removals, &commit->state.files.items[plan->indexes[i]]);
+    upkeep_replace(&commit->state, &commit->arena, plan, result);
 }
 
 static enum err read_index(struct merging *self, int32_t i)
 {
     const struct table_state_file *file = source_at(self, i);
-    struct table_access *access = self->commit->access;
-    enum err err = objects_get_state(access, object_of_file(file),
-                                     (struct object_range){file->index_pos, file->index_size}, &self->arena,
-                                     &self->indexes[i]);
+    enum err err = commit_read_index(self->commit, file, &self->arena, &self->indexes[i]);
     if (err)
         return err;
 
@@ -50,8 +71,8 @@ static enum err read_index(struct merging *self, int32_t i)
         self->columns = columns_read(index);
         wire_array(&self->arena, &self->whole.chunks, table_state_chunk, index->chunks.count);
     }
-    if (!is_index_of(self, index, file))
-        return objects_report_damage(access, object_of_file(file));
+    if (!self->columns || index->chunks.count != self->columns->leaf_count)
+        return objects_report_damage(self->commit->access, object_of_file(file));
 
     for (int32_t c = 0; c < index->chunks.count; c++) {
         struct table_state_chunk *sum = &self->whole.chunks.items[c];
@@ -66,16 +87,11 @@ static enum err read_index(struct merging *self, int32_t i)
 static enum err read_chunks(struct merging *self, int32_t i, struct iovec *parts)
 {
     const struct table_state *index = self->indexes[i];
-    struct object_name name = object_of_file(source_at(self, i));
     for (int32_t c = 0; c < index->chunks.count; c++)
         parts[c] = (struct iovec){(uint8_t *)parts[c].iov_base + parts[c].iov_len,
                                   (size_t)index->chunks.items[c].size};
 
-    enum err err = objects_get(self->commit->access, name, PARQUET_MAGIC_SIZE, parts, index->chunks.count);
-    for (int32_t c = 0; !err && c < index->chunks.count; c++)
-        if (crc32c(0, parts[c].iov_base, parts[c].iov_len) != index->chunks.items[c].crc)
-            err = objects_report_damage(self->commit->access, name);
-    return err;
+    return commit_read_chunks(self->commit, source_at(self, i), index, parts);
 }
 
 static enum err join_chunks(struct merging *self)
@@ -115,8 +131,8 @@ enum err merge_files(struct next_commit *commit, const struct merge_plan *plan)
         merged.sequence = commit->state.sequence;
         merged.nonce = commit->state.nonce;
         merged.number = 0;
-        parquet_finish(self.columns, &self.whole, &merged, &self.bytes);
-        upkeep_replace(&commit->state, &commit->arena, plan, &merged);
+        parquet_finish(self.columns, &self.whole, &merged, &commit->arena, &self.bytes);
+        commit_replace(commit, plan, &merged);
         err = objects_put(commit->access, object_of_file(&merged), &self.bytes);
     }
 

@@ -217,8 +217,15 @@ static void need(struct sweeping *self, struct object_name name)
 
 static void need_files(struct sweeping *self, const struct table_state *state)
 {
-    for (int32_t i = 0; i < state->files.count; i++)
-        need(self, object_of_file(&state->files.items[i]));
+    for (int32_t i = 0; i < state->files.count; i++) {
+        const struct table_state_file *file = &state->files.items[i];
+        need(self, object_of_file(file));
+        for (int32_t d = 0; d < file->deletes.count; d++)
+            need(self, object_of_deletes(&file->deletes.items[d]));
+    }
+
+    for (int32_t i = 0; i < state->key_parts.count; i++)
+        need(self, object_of_keys(&state->key_parts.items[i]));
 }
 
 static enum err need_manifest(struct sweeping *self, const struct table_state_manifest *manifest)
@@ -246,24 +253,30 @@ static bool take_floor_size(void *context, const struct store_object *object)
     return false;
 }
 
-static enum err find_needed(struct sweeping *self)
+static enum err find_needed(struct sweeping *self, struct object_name name)
 {
     struct table_access *access = self->access;
-    struct full_key key = key_of(access, object_key_of(self->floor).text);
+    struct full_key key = key_of(access, object_key_of(name).text);
     struct table_state *state = NULL;
+    self->floor_size = 0;
+    need(self, name);
 
     enum err err = access->store->ops->list(access->store, key.text, "", take_floor_size, self, &access->why);
     if (!err)
-        err = objects_get_state(access, self->floor, (struct object_range){0, self->floor_size}, &self->arena,
-                                &state);
+        err =
+            objects_get_state(access, name, (struct object_range){0, self->floor_size}, &self->arena, &state);
     if (err)
         return err;
 
-    /* A held commit may have only expired snapshots. Its current one is then of an earlier commit. */
+    /* The current snapshot of a held commit may be of an earlier one, with other files if they were
+     * converted. */
     if (state->snapshots.count > 0) {
         const struct table_state_snapshot *current = &state->snapshots.items[state->snapshots.count - 1];
         need(self, (struct object_name){OBJECT_MANIFEST_LIST, current->sequence, current->id, 0});
-        need(self, (struct object_name){OBJECT_MANIFEST, current->sequence, current->id, 0});
+        for (int content = 0; content < MANIFEST_CONTENTS; content++)
+            need(self, (struct object_name){OBJECT_MANIFEST, current->sequence, current->id, content});
+        if (state_is_converting(state) && current->sequence < state->sequence)
+            err = find_needed(self, (struct object_name){OBJECT_STATE, current->sequence, current->id, 0});
     }
 
     need_files(self, state);
@@ -349,7 +362,7 @@ enum err objects_sweep(struct table_access *access, const struct table_state_sna
 
     enum err err = objects_examine(access, &is_published);
     if (!err && is_published)
-        err = find_needed(&sweeping);
+        err = find_needed(&sweeping, sweeping.floor);
     if (!err && is_published)
         err = remove_garbage(&sweeping);
 

@@ -2,6 +2,7 @@
 #include "broker/services/table/run.h"
 
 #include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/store_holds.h"
 #include "broker/core/quorum/channel.h"
 #include "broker/core/replica/replicas.h"
@@ -160,13 +161,24 @@ static void keep_loaded(struct table_run *run)
 
 /* ---- a commit ---- */
 
+/* The other half of the lag is the time for rewriting the files. That removes no row that readers see. */
+static int64_t erased_before_ms(const struct table_run *run)
+{
+    const struct settings *settings = &run->tables->view->settings;
+    int64_t lag_ms = topic_setting_int(settings, topic_of(run), "max.compaction.lag.ms");
+    bool has_deadline =
+        lag_ms < INT64_MAX && topic_setting_has(settings, topic_of(run), "cleanup.policy", "compact");
+    return has_deadline ? replicas_stamp(run->tables->replicas) - lag_ms / 2 : INT64_MIN;
+}
+
 /* With outdated metadata or no agreed time, nothing expires. */
 static struct table_ages ages_of(const struct table_run *run)
 {
     const struct tables *tables = run->tables;
     int64_t retention_ms = topic_setting_int(&tables->view->settings, topic_of(run), TABLE_RETENTION);
     int64_t snapshot_ms = topic_setting_int(&tables->view->settings, topic_of(run), TABLE_SNAPSHOT_RETENTION);
-    struct table_ages ages = {retention_ms, INT64_MIN, INT64_MIN};
+    bool has_upserts = run->loaded && state_has_upserts(run->loaded->state);
+    struct table_ages ages = {has_upserts ? -1 : retention_ms, INT64_MIN, INT64_MIN, erased_before_ms(run)};
     if (!replicas_are_informed(tables->replicas) ||
         !image_visible_topic(tables->view->image, run->access.record.topic_id))
         return ages;
@@ -199,6 +211,9 @@ static void begin_commit(struct table_run *run)
     commit_free(commit);
     *commit =
         (struct next_commit){.access = &run->access, .limits = run->tables->limits, .ages = ages_of(run)};
+    if (strncmp(run->access.store->url, "file:", strlen("file:")) != 0)
+        commit->limits.skipped_size = REMOTE_SKIPPED_SIZE;
+
     if (run->loaded) {
         commit->state = *run->loaded->state;
         commit->columns = run->loaded->columns;
@@ -262,10 +277,15 @@ static void on_published(struct job *job)
         return;
 
     keep_loaded(run);
-    if (run->is_upkeep)
-        begin_sweep(run);
-    else
+    if (!run->is_upkeep) {
         on_appended(run);
+        return;
+    }
+
+    /* Readers wait for a conversion, and erasure has a deadline. So these go on without a pause. */
+    enum upkeep_kind next = commit_choose_upkeep(run->loaded->state, &run->tables->limits, &run->commit.ages);
+    run->table->has_more |= run->upkeep == UPKEEP_CONVERT || next == UPKEEP_REWRITE;
+    begin_sweep(run);
 }
 
 void run_on_metadata(struct table_run *run)
@@ -339,8 +359,8 @@ void run_ask_controller(struct table_run *run, struct update_table_request *requ
 static void write_objects(struct job *job)
 {
     struct table_run *run = run_of(job);
-    run->err =
-        run->is_upkeep ? commit_upkeep(&run->commit, run->upkeep) : commit_append(&run->commit, &run->copy);
+    run->err = run->is_upkeep ? commit_upkeep(&run->commit, run->upkeep)
+                              : commit_append(&run->commit, &run->copy, !run->is_full && !run->problem.size);
 }
 
 static void on_written(struct job *job)
@@ -357,7 +377,8 @@ static void on_written(struct job *job)
                  .nonce = state->nonce,
                  .state_size = (int64_t)run->commit.written->bytes.size,
                  .time_ms = state->time_ms,
-                 .rows = totals.rows,
+                 .mode = state->mode,
+                 .rows = totals.rows - totals.deleted_rows,
                  .files = totals.files,
                  .bytes = totals.bytes,
                  .gaps = state->gap_count,
@@ -379,23 +400,63 @@ void run_on_fetched(struct table_run *run)
     run_submit(run, write_objects, on_written);
 }
 
+/* A table without files takes the mode of its topic's configs. false: it has another, and the run has failed.
+ */
+static bool choose_mode(struct table_run *run)
+{
+    const struct settings *settings = &run->tables->view->settings;
+    struct table_state *state = &run->commit.state;
+    char upsert[NUMBER_TEXT], envelope[NUMBER_TEXT];
+    enum table_mode wanted =
+        table_mode_of(str_of(topic_setting(settings, topic_of(run), TABLE_UPSERT, upsert)),
+                      str_of(topic_setting(settings, topic_of(run), TABLE_ENVELOPE, envelope)));
+    if (table_modes_are_alike(state->mode, wanted))
+        return true;
+
+    if (state_totals(state).files == 0) {
+        state->mode = (int8_t)wanted;
+        state->key_parts.count = 0;
+        return true;
+    }
+
+    buf_printf(&run->access.why,
+               "the table has rows that were written with another " TABLE_UPSERT " or " TABLE_ENVELOPE
+               ". Set them back, or set " TABLE_ENABLE
+               "=false, run `cairn table drop %.*s`, and set it to true again",
+               STR_ARG(topic_of(run)));
+    fail(run);
+    return false;
+}
+
 static void begin_fetch(struct table_run *run)
 {
-    const struct topic *topic = image_topic_by_id(run->tables->view->image, run->access.record.topic_id);
+    const struct image *image = run->tables->view->image;
+    const struct topic *topic = image_topic_by_id(image, run->access.record.topic_id);
     if (run_ends_without_claim(run))
         return;
+    if (run->loaded && state_is_converting(run->loaded->state)) {
+        run->table->has_more = false;
+        table_trouble_clear(&run->table->trouble);
+        begin_upkeep(run);
+        return;
+    }
 
     begin_commit(run);
-    run_positions_begin(run, topic ? topic->partition_count : 1);
+    if (!choose_mode(run))
+        return;
 
+    run_positions_begin(run, topic ? topic->partition_count : 1);
     run->step = RUN_FETCHING;
     run->next_partition = run->table->next_partition;
-    run->copy =
-        (struct table_copy){.state = &run->commit.state,
-                            .arena = &run->commit.arena,
-                            .columns = run->loaded ? columns_clone(run->loaded->columns) : columns_new(),
-                            .topic = arena_str(&run->commit.arena, topic_of(run)),
-                            .file_size = run->tables->limits.file_size};
+    run->copy = (struct table_copy){
+        .state = &run->commit.state,
+        .arena = &run->commit.arena,
+        .decoding = {.columns = run->loaded ? columns_clone(run->loaded->columns) : columns_new(),
+                     .topic = arena_str(&run->commit.arena, topic_of(run)),
+                     .mode = (enum table_mode)run->commit.state.mode,
+                     .is_typed = image_feature(image, CAIRN_FEATURE) >= CAIRN_JOURNAL},
+        .limits = run->tables->limits,
+        .table_id = run->access.record.id};
     run_fetch(run);
 }
 
@@ -474,6 +535,7 @@ static void begin_upkeep(struct table_run *run)
     }
 
     mark_if(kind == UPKEEP_MERGE, "tables", "the files of a table are merged");
+    mark_if(kind == UPKEEP_REWRITE, "tables,upserts", "the files of an upsert table are rewritten");
     run->upkeep = kind;
     tables->is_merging |= kind == UPKEEP_MERGE;
     run->step = RUN_WRITING;

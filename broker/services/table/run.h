@@ -5,6 +5,8 @@
  *                    |            ^                            |
  *                    \------------+--------- upkeep -----------/
  *
+ * While the table's files are being converted, a run only does upkeep.
+ *
  *     DELETING --> COMMITTING --> the end                      for a table that is dropping
  *
  * A step with nothing to do is skipped, and a failure ends the run. A run waits for exactly one job, call or
@@ -94,6 +96,11 @@ void run_drop(struct table_run *run);
 /* ---- run_fetch.c ---- */
 
 void run_fetch(struct table_run *run); /* The next request, or run_on_fetched(). */
+void run_copy_response(struct table_run *run);
+
+/* ---- run_schemas.c ---- */
+
+void run_ask_schema(struct table_run *run); /* Then it copies the rest of the response. */
 
 /* ---- run_positions.c ---- */
 

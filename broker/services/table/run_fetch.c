@@ -7,9 +7,7 @@
  */
 #include "broker/services/table/run.h"
 
-#include "broker/base/acl/compare.h"
 #include "broker/base/metadata/tiers.h"
-#include "broker/services/registry/registry.h"
 #include "common/bugs.h"
 #include "common/marks.h"
 #include "common/minmax.h"
@@ -17,12 +15,10 @@
 #include "protocol/list_offsets.h"
 
 enum { FETCH_VERSION = 13, LIST_OFFSETS_VERSION = 7, EPOCHS_VERSION = 4 };
-enum { READ_COMMITTED = 1, STATUS_NO_REGISTRY = 501 };
+enum { READ_COMMITTED = 1 };
 enum { FETCH_BYTES = 2 * 1024 * 1024, PARTITION_BYTES = 1024 * 1024, PARTITIONS_MAX = 1000 };
 enum { WAIT_MS = 500, CALL_MS = 5000, MISSES_MAX = 10 };
 enum { SEARCH_MS = 30000, PAUSE_MS_MIN = 5, PAUSE_MS_MAX = 1000 };
-
-static void copy_response(struct table_run *run);
 
 static struct table_state_position *position_of(const struct table_run *run, int32_t partition)
 {
@@ -158,7 +154,7 @@ static void take_offset(struct table_run *run, int32_t partition, int64_t offset
 /* These requests go by the name, which may have become another topic's. */
 static bool has_its_name(const struct table_run *run)
 {
-    const struct topic *named = image_topic(run->tables->view->image, run->copy.topic);
+    const struct topic *named = image_topic(run->tables->view->image, run->copy.decoding.topic);
     return named && uuid_eq(named->id, run->access.record.topic_id);
 }
 
@@ -195,7 +191,8 @@ static void ask_offsets(struct table_run *run, const int32_t *indexes, int32_t c
             .current_leader_epoch = partition_at(run, indexes[i])->leader_epoch,
             .timestamp = run->sources[indexes[i]].need == NEEDS_START ? OFFSET_EARLIEST : OFFSET_LATEST};
 
-    struct list_offsets_request_topic topic = {.name = run->copy.topic, .partitions = {partitions, count}};
+    struct list_offsets_request_topic topic = {.name = run->copy.decoding.topic,
+                                               .partitions = {partitions, count}};
     peer_call(tables_link(run->tables, run->asked_broker),
               &(struct call){on_offsets, run, API_LIST_OFFSETS, LIST_OFFSETS_VERSION, CALL_MS},
               &(struct list_offsets_request){.replica_id = -1, .topics = {&topic, 1}});
@@ -215,7 +212,7 @@ static void on_diverged(struct table_run *run, int32_t index, int32_t epoch, int
     int64_t common = position_end_of_epoch(position, epoch);
 
     if (end_offset >= position->offset &&
-        topic_setting_has(settings, run->copy.topic, "cleanup.policy", "compact"))
+        topic_setting_has(settings, run->copy.decoding.topic, "cleanup.policy", "compact"))
         common = position->offset;
     mark_if(common < end_offset && common < position->offset, "tables,unclean-elections",
             "a longer log has replaced the last epoch of a table");
@@ -230,7 +227,7 @@ static bool needs_epoch(const struct table_run *run, const struct fetch_response
 
     return position->epoch >= 0 && epoch >= 0 && epoch != position->epoch &&
            position->offset != run->sources[fetched->partition_index].checked_offset &&
-           image_is_tiered(run->tables->view->image, run->copy.topic);
+           image_is_tiered(run->tables->view->image, run->copy.decoding.topic);
 }
 
 static void take_epoch(struct table_run *run, int32_t index, int32_t epoch, int64_t end_offset)
@@ -309,81 +306,12 @@ static void ask_epochs(struct table_run *run, const int32_t *indexes, int32_t co
             .current_leader_epoch = partition_at(run, indexes[i])->leader_epoch,
             .leader_epoch = position_of(run, indexes[i])->epoch};
 
-    struct offset_for_leader_epoch_request_topic topic = {.topic = run->copy.topic,
+    struct offset_for_leader_epoch_request_topic topic = {.topic = run->copy.decoding.topic,
                                                           .partitions = {partitions, count}};
     peer_call(tables_link(run->tables, run->asked_broker),
               &(struct call){on_epochs, run, API_OFFSET_FOR_LEADER_EPOCH, EPOCHS_VERSION, CALL_MS},
               &(struct offset_for_leader_epoch_request){.replica_id = -1, .topics = {&topic, 1}});
     mem_free(partitions);
-}
-
-/* ---- schemas ---- */
-
-/*
- * Whoever may describe the topic sees the table's columns. So the registry has to show a subject that is not
- * the topic's own to all of them, whether or not a topic of that name exists.
- */
-static bool may_read_schema(void *context, const struct registry_right *right)
-{
-    const struct table_run *run = context;
-    const struct cluster_view *view = run->tables->view;
-    struct str wanted = schema_cache_wanted(run->copy.cache), reference = STR("/subjects/");
-    bool is_reference =
-        wanted.size > reference.size && memcmp(wanted.data, reference.data, (size_t)reference.size) == 0;
-
-    if (!view->acl_rules.on || str_eq(right->name, run->copy.topic))
-        return true;
-
-    /* The ACLs may change later, and a producer alone does not decide that two topics share a schema. */
-    bool was_own = str_is(right->name, run->access.record.first_name);
-    if (!is_reference && image_topic(view->image, right->name) && !was_own)
-        return false;
-
-    const struct acls *acls = &view->image->acls;
-    struct acl_coverage table = {acls_covering(acls, ACL_TOPIC, run->copy.topic), view->acl_rules.open};
-    struct acl_coverage subject = {acls_covering(acls, ACL_TOPIC, right->name), view->acl_rules.open};
-    bool is_shown = acl_describe_implies(&table, &subject);
-
-    vec_free(&table.sets);
-    vec_free(&subject.sets);
-    return is_shown;
-}
-
-static void on_schema(void *context, const struct registry_outcome *outcome)
-{
-    struct table_run *run = context;
-    if (run_ends_if_abandoned(run))
-        return;
-
-    int status = outcome->response->status;
-    struct str body = {(const char *)outcome->response->body.data, (int32_t)outcome->response->body.size};
-    if (status == STATUS_NO_REGISTRY) {
-        run->copy.lacks_registry = true;
-    } else if (status < 500 && status != 429) {
-        schema_cache_put(run->copy.cache, status, body);
-    } else {
-        run->problem.size = 0;
-        buf_printf(&run->problem, "the schema registry does not answer: %.*s", STR_ARG(body));
-        run_on_fetched(run);
-        return;
-    }
-    copy_response(run);
-}
-
-static void ask_schema(struct table_run *run)
-{
-    struct str target = schema_cache_wanted(run->copy.cache);
-    const char *mark = memchr(target.data, '?', (size_t)target.size);
-    int32_t path_size = mark ? (int32_t)(mark - target.data) : target.size;
-
-    registry_submit(run->tables->registry,
-                    &(struct registry_request){
-                        .method = STR("GET"),
-                        .path = {target.data, path_size},
-                        .query = mark ? (struct str){mark + 1, target.size - path_size - 1} : STR(""),
-                        .body = STR(""),
-                        .caller = {may_read_schema, run}},
-                    on_schema, run);
 }
 
 /* ---- records ---- */
@@ -412,20 +340,20 @@ static void on_copied(struct job *job)
         return;
 
     if (run->copied == COPY_WANTS_SCHEMA) {
-        ask_schema(run);
+        run_ask_schema(run);
     } else if (run->copied == COPY_FULL) {
         run->is_full = true;
         run_on_fetched(run);
     } else if (run->copied == COPY_CORRUPT) {
         on_error(run, run->fetched->partitions.items[run->copied_count++].partition_index,
                  "a batch is corrupt");
-        copy_response(run);
+        run_copy_response(run);
     } else {
         run_fetch(run);
     }
 }
 
-static void copy_response(struct table_run *run)
+void run_copy_response(struct table_run *run)
 {
     run_submit(run, copy_partitions, on_copied);
 }
@@ -486,7 +414,7 @@ static void on_records(void *context, enum err err, void *body, struct arena *ar
     run->response = peer_response_take(arena);
     run->fetched = topic;
     run->copied_count = 0;
-    copy_response(run);
+    run_copy_response(run);
 }
 
 /* The first request does not wait, so that an idle topic takes no time. Later ones wait for tiered records.

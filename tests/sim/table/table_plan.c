@@ -15,6 +15,7 @@ static void draw_limits(struct plan *plan, struct prng *prng)
     struct table_limits *limits = &plan->tables.limits;
     int64_t load = plan->producers * plan_producer_load(plan);
 
+    *limits = TABLE_LIMITS;
     limits->file_size = load + PICK(2000, 8000, 1 << 20);
     limits->merged_size = limits->file_size * PICK(2, 4);
     limits->merged_files = PICK(2, 3, 8);

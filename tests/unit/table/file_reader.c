@@ -151,7 +151,7 @@ static struct str next_value(struct cursor *in, const struct column *column)
     case SHAPE_INT:
     case SHAPE_FLOAT:
     case SHAPE_DATE: size = 4; break;
-    case SHAPE_DECIMAL: size = (size_t)cell_decimal_size(column->precision); break;
+    case SHAPE_DECIMAL: size = (size_t)cell_size(column); break;
     case SHAPE_STRING:
     case SHAPE_BYTES:
     case SHAPE_JSON: size = read_size(in); break;

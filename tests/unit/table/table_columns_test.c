@@ -63,25 +63,27 @@ Test(table_columns, a_column_is_widened_and_never_narrowed)
     cr_assert_str_eq(table_values("d"), "ff 0100 fffe");
 }
 
-Test(table_columns, another_type_gets_another_column_and_the_old_type_its_old_one)
+Test(table_columns, the_newest_type_has_the_name_and_the_old_type_keeps_its_column)
 {
     append_avro(FIELD("a", "int"), "{'a':1}");
     append_avro(FIELD("a", "string"), "{'a':'x'}");
     append_avro(FIELD("a", "double"), "{'a':2.5}");
     append_avro(FIELD("a", "int"), "{'a':4}");
 
-    cr_assert_str_eq(table_columns(), "a: int, a_2: string, a_3: double");
-    cr_assert_str_eq(table_values("a"), "1 - - 4");
-    cr_assert_str_eq(table_values("a_2"), "- x - -");
+    cr_assert_str_eq(table_columns(), "a_2: int, a_3: string, a: double");
+    cr_assert_str_eq(table_values("a_2"), "1 - - 4");
+    cr_assert_str_eq(table_values("a_3"), "- x - -");
+    cr_assert_str_eq(table_notes(), "a lacks a_2; a lacks a_3");
 }
 
-Test(table_columns, a_decimal_with_another_scale_gets_another_column)
+Test(table_columns, below_level_9_a_decimal_with_a_larger_scale_gets_another_column)
 {
     append_avro(DECIMAL("'precision':4,'scale':1"), "{'d':'1.0'}");
     append_avro(DECIMAL("'precision':4,'scale':2"), "{'d':'1.00'}");
 
-    cr_assert_str_eq(table_columns(), "d: decimal(4, 1), d_2: decimal(4, 2)");
-    cr_assert_str_eq(table_values("d_2"), "- 0064");
+    cr_assert_str_eq(table_columns(), "d_2: decimal(4, 1), d: decimal(4, 2)");
+    cr_assert_str_eq(table_values("d"), "- 0064");
+    cr_assert_eq(table_world.loaded->state->mode, TABLE_APPENDS);
 }
 
 Test(table_columns, names_that_clash_get_a_suffix)
@@ -90,10 +92,10 @@ Test(table_columns, names_that_clash_get_a_suffix)
                     "_offset", "long") "," FIELD("_file", "int"),
                 "{'id':1,'ID':2,'id_2':3,'_offset':4,'_file':5}");
 
-    cr_assert_str_eq(table_columns(), "id: int, ID_2: int, id_2_2: int, _offset_2: long, _file_2: int");
+    cr_assert_str_eq(table_columns(), "id: int, ID_3: int, id_2: int, _offset_2: long, _file_2: int");
     cr_assert_str_eq(table_values("_offset"), "0");
     cr_assert_str_eq(table_values("_offset_2"), "4");
-    cr_assert_str_eq(table_values("id_2_2"), "3");
+    cr_assert_str_eq(table_values("id_2"), "3");
 }
 
 Test(table_columns, punctuation_in_a_name_becomes_an_underscore)
@@ -106,6 +108,99 @@ Test(table_columns, punctuation_in_a_name_becomes_an_underscore)
     bool is_first = table_column("a_b")->kind == SHAPE_BOOLEAN;
     cr_assert_str_eq(table_values(is_first ? "a_b" : "a_b_2"), "true");
     cr_assert_str_eq(table_values(is_first ? "a_b_2" : "a_b"), "x");
+}
+
+Test(table_columns, a_name_that_needs_no_change_displaces_one_that_does)
+{
+    const char *form = "{'type':'object','properties':{'a.b':{'type':'string'}%s}}";
+    table_produce_json(table_register(SCHEMA_JSON, avro_text(form, "")), "{'a.b':'x'}");
+    table_produce_json(table_register(SCHEMA_JSON, avro_text(form, ",'a_b':{'type':'string'}")),
+                       "{'a.b':'y','a_b':'z'}");
+    table_append();
+
+    cr_assert_str_eq(table_values("a_b"), "- z");
+    cr_assert_str_eq(table_values("a_b_2"), "x y");
+}
+
+static void append_type(const char *name, const char *fields, const char *json)
+{
+    table_produce_json(
+        table_register(SCHEMA_AVRO, avro_text("{'type':'record','name':'%s','fields':[%s]}", name, fields)),
+        json);
+    table_append();
+}
+
+Test(table_columns, a_rename_in_one_record_type_leaves_the_others_alone)
+{
+    append_type("Order", FIELD("name", "string"), "{'name':'pen'}");
+    append_type("Shop", FIELD("name", "string"), "{'name':'Acme'}");
+    append_type("Order", "{'name':'product','type':'string','aliases':['name']}", "{'product':'ink'}");
+    append_type("Shop", FIELD("name", "string"), "{'name':'Bolt'}");
+
+    cr_assert_str_eq(table_values("name"), "pen Acme - Bolt");
+    cr_assert_str_eq(table_values("product"), "- - ink -");
+    cr_assert_str_eq(table_notes(), "product lacks name");
+}
+
+Test(table_columns, a_former_name_in_one_record_type_is_free_for_another)
+{
+    append_type("Order", FIELD("name", "string"), "{'name':'pen'}");
+    append_type("Order", "{'name':'product','type':'string','aliases':['name']}", "{'product':'ink'}");
+    append_type("Shop", FIELD("name", "string"), "{'name':'Acme'}");
+
+    cr_assert_str_eq(table_values("product"), "pen ink -");
+    cr_assert_str_eq(table_values("name"), "- - Acme");
+    cr_assert_str_eq(table_notes(), "");
+}
+
+Test(table_columns, another_record_type_takes_no_name_away)
+{
+    table_world.is_typed = true;
+    append_type("Order", FIELD("id", "int"), "{'id':1}");
+    append_type("Shop", FIELD("id", "double"), "{'id':0.5}");
+
+    cr_assert_str_eq(table_columns(), "id: int, id_2: double");
+    cr_assert_str_eq(table_notes(), "id lacks id_2");
+}
+
+Test(table_columns, a_branch_is_followed_by_its_full_name)
+{
+    const char *branch = "{'type':'record','name':'%s.Made','fields':[{'name':'n','type':'int'}]}";
+    const char *a = avro_text(branch, "a"), *b = avro_text(branch, "b"), *c = avro_text(branch, "c");
+    table_produce_json(table_register(SCHEMA_AVRO, avro_text("[%s,%s]", a, b)), "{'b.Made':{'n':1}}");
+    int32_t id = table_register(SCHEMA_AVRO, avro_text("[%s,%s,%s]", c, a, b));
+    table_produce_json(id, "{'b.Made':{'n':2}}");
+    table_produce_json(id, "{'c.Made':{'n':3}}");
+    table_append();
+
+    cr_assert_str_eq(table_values("Made_2.n"), "1 2 -");
+    cr_assert_str_eq(table_values("Made_3.n"), "- - 3");
+    cr_assert_str_eq(table_notes(), "");
+}
+
+Test(table_columns, a_time_of_day_shares_no_column_with_a_number)
+{
+    append_avro(FIELD("t", "long"), "{'t':7}");
+    append_avro("{'name':'t','type':{'type':'int','logicalType':'time-millis'}}", "{'t':7}");
+
+    cr_assert_str_eq(table_values("t"), "- 7000");
+    cr_assert_str_eq(table_values("t_2"), "7 -");
+}
+
+Test(table_columns, a_json_schema_may_give_types_and_properties_in_many_ways)
+{
+    int32_t id = table_register(
+        SCHEMA_JSON,
+        "{'allOf':[{'$ref':'#/definitions/Base'},{'properties':{'kind':{'const':'a'},'n':{'enum':[1,2]}}}],"
+        "'if':{'required':['n']},'then':{'properties':{'word':{'oneOf':[{'const':'x'},{'const':'y'}]}}},"
+        "'definitions':{'Base':{'type':'object','properties':{'kind':{},'x':{'type':['integer','number']}}}}"
+        "}");
+    table_produce_json(id, "{'kind':'a','n':2,'word':'y','x':1}");
+    table_append();
+
+    cr_assert_str_eq(table_columns(), "kind: string, x: double, n: long, word: string");
+    cr_assert_str_eq(table_values("kind"), "a");
+    cr_assert_str_eq(table_values("_error"), "-");
 }
 
 Test(table_columns, an_alias_renames_a_column_once)

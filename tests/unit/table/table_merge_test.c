@@ -156,7 +156,8 @@ Test(table_merge, each_row_is_there_once_until_it_expires)
     enum { MINUTES = 300, RETENTION_MINUTES = 60, FILE_SIZE = 8000 };
     struct prng prng = {74};
     int32_t most_manifests = 0;
-    world->limits = (struct table_limits){FILE_SIZE, 4 * (int64_t)FILE_SIZE, 3, 10};
+    world->limits =
+        (struct table_limits){FILE_SIZE, 4 * (int64_t)FILE_SIZE, 3, 10, FILE_ROWS_MAX, FILE_ROWS_MAX, 0};
     world->retention_ms = (int64_t)RETENTION_MINUTES * MINUTE_MS;
     world->snapshot_ms = 5 * (int64_t)MINUTE_MS;
 
@@ -177,5 +178,5 @@ Test(table_merge, each_row_is_there_once_until_it_expires)
         table_upkeep(NULL);
     }
     cr_assert_eq(state_totals(world->loaded->state).files, 0);
-    cr_assert_leq(world->objects.count, 5);
+    cr_assert_leq(world->objects.count, 6);
 }

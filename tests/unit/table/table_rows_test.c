@@ -103,6 +103,31 @@ Test(table_rows, a_value_that_would_break_a_reader_is_raw)
     }
 }
 
+Test(table_rows, a_field_that_does_not_fit_costs_only_its_own_column)
+{
+    int32_t id = table_register(
+        SCHEMA_JSON,
+        "{'type':'object','properties':{'at':{'type':'string','format':'date-time'},"
+        "'l':{'type':'array','items':{'type':'integer'}},'s':{'properties':{'a':{'type':'string'}}},"
+        "'n':{'type':'integer'}}}");
+    table_produce_payload(
+        id, avro_with_quotes("{'at':'2026-01-31T12:30:05','l':[1,{'x':[2]},3],'s':[[]],'n':4}"));
+    table_produce_payload(id, STR("[1]"));
+    table_produce_payload(
+        table_register_fields("{'name':'m','type':{'type':'map','values':'int'}},{'name':'n','type':'long'}"),
+        STR("\4\2k\2\2k\4\0\x0a"));
+    table_append();
+
+    cr_assert_str_eq(table_values("at"), "- - -");
+    cr_assert_str_eq(table_values("l.element"), "1,-2,3 - -");
+    cr_assert_str_eq(table_values("s.a"), "- - -");
+    cr_assert_str_eq(table_values("n"), "4 - 5");
+    cr_assert_str_eq(table_values("m.key"), "- - -");
+    check_error_has("Column 'at': the string is not a date and time with a zone");
+    check_error_has("Column 'l.element': the value does not have the type");
+    check_error_has("Record: the value does not have the type");
+}
+
 Test(table_rows, a_field_that_the_schema_lacks_is_only_raw)
 {
     int32_t id = table_register(SCHEMA_JSON, "{'type':'object','properties':{'a':{'type':'integer'}}}");

@@ -29,6 +29,7 @@ struct month {
 
     struct arena arena, list_arena;
     struct table_state state;
+    struct removals removals;
     struct table_state lists[MINUTES / 100]; /* The files of the state's full manifests. */
 
     int64_t *rows_before; /* For each minute, the rows of all earlier commits. */
@@ -40,8 +41,8 @@ static void begin_commit(struct month *month, int minute)
     int64_t now_ms = (int64_t)minute * MINUTE_MS;
     int64_t retention_ms = (int64_t)month->traffic->retention_days * DAY_MINUTES * MINUTE_MS;
 
-    month->ages =
-        (struct table_ages){retention_ms ? retention_ms : -1, now_ms - retention_ms, now_ms - HOUR_MS};
+    month->ages = (struct table_ages){retention_ms ? retention_ms : -1, now_ms - retention_ms,
+                                      now_ms - HOUR_MS, INT64_MIN};
     month->state.time_ms = now_ms;
     month->state.sequence++;
     month->state.nonce = (int64_t)(prng_next(&month->prng) >> 1 | 1);
@@ -49,7 +50,8 @@ static void begin_commit(struct month *month, int minute)
 
 static void end_commit(struct month *month, enum table_operation operation)
 {
-    upkeep_add_snapshot(&month->state, &month->arena, operation);
+    upkeep_add_snapshot(&month->state, &month->arena, operation, &month->removals);
+    vec_free(&month->removals.files);
     upkeep_expire_snapshots(&month->state, &month->ages);
 }
 
@@ -130,7 +132,7 @@ static void drop_from(struct month *month, struct table_state *list)
     for (int32_t i = 0; i < list->files.count; i++)
         if (list->files.items[i].newest_ms < month->ages.files_before_ms)
             month->dropped_rows += list->files.items[i].rows;
-    upkeep_drop_files(list, &month->arena, &month->ages);
+    upkeep_drop_files(list, &month->arena, &month->ages, &month->removals);
 }
 
 static void drop(struct month *month)
@@ -179,7 +181,7 @@ static void check_metadata(const struct month *month)
     struct columns *columns = columns_new();
     struct buf bytes = {0};
     iceberg_put_metadata(&month->state, columns, (struct uuid){0}, &bytes);
-    iceberg_put_manifest_list(&month->state, 0, &bytes);
+    iceberg_put_manifest_list(&month->state, (struct manifest_summary[MANIFEST_CONTENTS]){0}, &bytes);
 
     cr_assert_lt(bytes.size, METADATA_SIZE_MAX);
     cr_assert_leq(month->state.files.count, month->limits.manifest_files);

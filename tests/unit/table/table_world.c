@@ -33,6 +33,7 @@ static enum err put(struct store *store, const char *key, const struct store_bod
     (void)store;
     (void)why;
 
+    world->moved_bytes += body->size;
     buf_put(object, body->data, (size_t)body->size);
     free_object(map_put_str(&world->objects, str_of(key), object));
     return OK;
@@ -51,6 +52,7 @@ static enum err get(struct store *store, const char *key, int64_t pos, const str
         if ((size_t)pos + parts[i].iov_len > object->size)
             return ERR_RANGE;
         memcpy(parts[i].iov_base, object->data + pos, parts[i].iov_len);
+        world->moved_bytes += (int64_t)parts[i].iov_len;
     }
     return OK;
 }
@@ -155,13 +157,16 @@ static void serve_schema(struct schema_cache *cache)
 {
     const char *path = avro_text("%.*s", STR_ARG(schema_cache_wanted(cache)));
     size_t index = strtoul(path + strlen("/schemas/ids/"), NULL, 10) - 1;
+    if (strstr(path, "/subjects/"))
+        index = (size_t)(strstr(path, "-key/") ? world->key_subject_id : world->value_subject_id) - 1;
     if (index >= sources.count) {
         schema_cache_put(cache, 404, STR("{\"message\":\"Schema not found.\"}"));
         return;
     }
 
     struct buf body = {0};
-    buf_printf(&body, "{\"schemaType\":\"%s\",\"schema\":", schema_type_name(sources.items[index].type));
+    buf_printf(&body, "{\"id\":%zu,\"schemaType\":\"%s\",\"schema\":", index + 1,
+               schema_type_name(sources.items[index].type));
     buf_put_json(&body, sources.items[index].text);
     buf_put_u8(&body, '}');
     schema_cache_put(cache, 200, text_of(&body));
@@ -185,6 +190,15 @@ void table_produce_value(struct str value)
 {
     table_produce(&(struct record_data){
         .timestamp = world->now_ms, .key = {NULL, -1}, .value = {(const uint8_t *)value.data, value.size}});
+}
+
+void table_produce_keyed(const char *key, const char *value)
+{
+    struct str key_text = key ? avro_with_quotes(key) : STR_NULL,
+               value_text = value ? avro_with_quotes(value) : STR_NULL;
+    table_produce(&(struct record_data){.timestamp = world->now_ms,
+                                        .key = {(const uint8_t *)key_text.data, key_text.size},
+                                        .value = {(const uint8_t *)value_text.data, value_text.size}});
 }
 
 void table_produce_payload(int32_t schema_id, struct str payload)
@@ -216,11 +230,12 @@ void table_produce_json(int32_t schema_id, const char *json)
 
 static void begin_commit(struct next_commit *commit)
 {
-    *commit = (struct next_commit){.access = &world->access,
-                                   .limits = world->limits,
-                                   .ages = {world->retention_ms, world->now_ms - world->retention_ms,
-                                            world->now_ms - world->snapshot_ms},
-                                   .state.location = STR("memory://orders")};
+    *commit =
+        (struct next_commit){.access = &world->access,
+                             .limits = world->limits,
+                             .ages = {world->retention_ms, world->now_ms - world->retention_ms,
+                                      world->now_ms - world->snapshot_ms, world->erased_before_ms},
+                             .state = {.location = STR("memory://orders"), .mode = (int8_t)world->mode}};
     if (world->loaded) {
         commit->state = *world->loaded->state;
         commit->columns = world->loaded->columns;
@@ -253,18 +268,22 @@ static enum copy_result append_some(const struct fetch_response_partition *fetch
     commit.state.positions.items[0].offset =
         world->loaded ? world->loaded->state->positions.items[0].offset : 0;
 
-    struct table_copy copy = {.state = &commit.state,
-                              .arena = &commit.arena,
-                              .columns =
-                                  world->loaded ? columns_clone(world->loaded->columns) : columns_new(),
-                              .topic = STR("orders"),
-                              .file_size = world->limits.file_size};
+    struct table_copy copy = {
+        .state = &commit.state,
+        .arena = &commit.arena,
+        .decoding = {.columns = world->loaded ? columns_clone(world->loaded->columns) : columns_new(),
+                     .topic = STR("orders"),
+                     .mode = world->mode,
+                     .is_typed = world->is_typed},
+        .limits = world->limits,
+        .table_id = world->access.record.id};
     enum copy_result result;
     while ((result = copy_fetched(&copy, fetched)) == COPY_WANTS_SCHEMA)
-        serve_schema(copy.cache);
+        serve_schema(copy.decoding.wanting);
 
     cr_assert_neq(result, COPY_CORRUPT);
-    cr_assert_eq(commit_append(&commit, &copy), OK, "%s", avro_text_take(&world->access.why));
+    cr_assert_eq(commit_append(&commit, &copy, result == COPY_DONE), OK, "%s",
+                 avro_text_take(&world->access.why));
     accept_commit(&commit);
 
     table_copy_free(&copy);
@@ -272,13 +291,19 @@ static enum copy_result append_some(const struct fetch_response_partition *fetch
     return result;
 }
 
-void table_append(void)
+bool table_append_some(void)
 {
     const struct fetch_response_partition fetched = {
         .last_stable_offset = world->end_offset,
         .records = {.data = world->log.data, .size = (int32_t)world->log.size}};
-    while (append_some(&fetched) == COPY_FULL)
-        continue;
+    return append_some(&fetched) != COPY_FULL;
+}
+
+void table_append(void)
+{
+    while (!table_append_some())
+        while (state_is_converting(world->loaded->state))
+            table_upkeep(NULL);
 
     cr_assert_eq(world->loaded->state->positions.items[0].offset, world->end_offset);
     world->log.size = 0;
@@ -362,5 +387,56 @@ const char *table_values(const char *path)
 
     print_files(state, id, &out);
     arena_free(&arena);
+    return avro_text_take(&out);
+}
+
+static void print_live_rows(const struct table_state_file *file, int32_t id, struct buf *out)
+{
+    struct next_commit commit = {.access = &world->access};
+    struct buf all = {0};
+    row_list rows = {0};
+    for (int32_t i = 0; i < file->deletes.count; i++)
+        cr_assert_eq(upsert_read_deletes(&commit, file, i, &rows), OK);
+
+    bool *is_deleted = mem_zalloc((size_t)file->rows);
+    for (size_t i = 0; i < rows.count; i++) {
+        cr_assert_not(is_deleted[rows.items[i]], "a row is deleted twice");
+        is_deleted[rows.items[i]] = true;
+    }
+
+    file_reader_print(file, table_object(object_of_file(file)), id, &all);
+    const char *rest = avro_text_take(&all);
+    for (int64_t row = 0; row < file->rows; row++) {
+        int size = (int)strcspn(rest, " ");
+        if (!is_deleted[row])
+            buf_printf(out, "%s%.*s", out->size ? " " : "", size, rest);
+        rest += size + (rest[size] == ' ');
+    }
+
+    mem_free(is_deleted);
+    vec_free(&rows);
+}
+
+const char *table_live_values(const char *path)
+{
+    struct buf out = {0};
+    for (int32_t i = 0; i < world->loaded->state->files.count; i++)
+        print_live_rows(&world->loaded->state->files.items[i], table_column(path)->id, &out);
+    return avro_text_take(&out);
+}
+
+const char *table_notes(void)
+{
+    struct buf notes = {0}, out = {0};
+    columns_put_notes(world->loaded->columns, &notes);
+
+    for (size_t at = 0; at < notes.size; at += strlen((const char *)notes.data + at) + 1) {
+        const char *note = (const char *)notes.data + at, *first = note + strlen("The column ");
+        const char *last = strrchr(note, ' ') + 1;
+        buf_printf(&out, "%s%.*s lacks %.*s", at ? "; " : "", (int)strcspn(first, " "), first,
+                   (int)strlen(last) - 1, last);
+    }
+
+    buf_free(&notes);
     return avro_text_take(&out);
 }

@@ -9,11 +9,34 @@
 
 #include "broker/base/schema/visitor.h"
 #include "broker/services/table/format/columns.h"
+#include "common/cursor.h"
 
 /* Appends a value that is not null. Returns NULL, or else why it does not fit, as the end of a sentence. */
 const char *cell_put(const struct column *column, const struct schema_value *value, struct buf *out);
 
-int32_t cell_decimal_size(int32_t precision); /* Of its two's complement, in bytes. */
+/* The same for a value that may be in one of Kafka Connect's forms. */
+const char *cell_put_form(const struct column *column, const struct shape *shape,
+                          const struct schema_value *value, struct buf *out);
+
+/* Appends a cell of another column, whose type this one holds. */
+const char *cell_convert(const struct column *column, const struct column *from, struct str cell,
+                         struct buf *out);
+
+int32_t cell_size(const struct column *column);     /* In bytes. 0: each cell begins with its length. */
+bool cell_is_integer(const struct column *decimal); /* Otherwise it is a big-endian two's complement. */
+
+/* Takes a whole cell, with its length if it has one. */
+static inline struct str cell_take(struct cursor *in, int32_t size)
+{
+    const char *first = (const char *)in->at;
+    uint32_t length = size ? (uint32_t)size : __builtin_bswap32(cursor_u32(in));
+    return cursor_take(in, length) ? (struct str){first, (int32_t)((const char *)in->at - first)} : STR("");
+}
+
+static inline struct str cell_text(struct str cell)
+{
+    return (struct str){cell.data + sizeof(uint32_t), cell.size - (int32_t)sizeof(uint32_t)};
+}
 
 static inline void cell_put_bits(struct buf *out, uint64_t bits, size_t size)
 {

@@ -47,7 +47,7 @@ static void lay_out(struct columns *columns, struct column *column, int32_t *ind
 
     bool repeats = column->kind == SHAPE_LIST || column->kind == SHAPE_MAP;
     for (struct column *child = column->first_child; child; child = child->next) {
-        child->definition = (uint8_t)(column->definition + repeats + !column_is_map_key(child));
+        child->definition = (uint8_t)(column->definition + repeats + column_is_optional(child));
         child->repetition = (uint8_t)(column->repetition + repeats);
         lay_out(columns, child, index);
     }
@@ -104,6 +104,12 @@ static void write_column(const struct column *column, struct arena *arena, struc
     stored->precision = (int8_t)column->precision;
     stored->scale = (int8_t)column->scale;
     stored->named_by = column->named_by;
+    stored->owner = arena_str(arena, column->owner);
+    stored->is_shared = column->is_shared;
+    stored->is_of_key = column->is_of_key;
+    stored->is_integer = column->is_integer;
+    stored->unit = (int8_t)column->unit;
+    stored->moved_to = column->moved_to;
 
     stored->sources.count = column->source_count;
     stored->sources.items = arena_alloc(arena, (size_t)(column->source_count + 1) * sizeof(struct str));
@@ -134,7 +140,8 @@ static bool is_well_formed(const struct table_state_column *stored)
     case SHAPE_LIST: return stored->child_count == 1;
     case SHAPE_MAP: return stored->child_count == 2;
     case SHAPE_DECIMAL:
-        return stored->child_count == 0 && stored->precision > 0 && stored->precision <= SHAPE_DIGITS_MAX;
+        return stored->child_count == 0 && stored->precision > 0 && stored->precision <= SHAPE_DIGITS_MAX &&
+               stored->scale >= 0 && stored->scale <= stored->precision;
     default: return stored->child_count == 0 && stored->kind >= 0 && stored->kind < SHAPE_KINDS;
     }
 }
@@ -154,6 +161,12 @@ static bool read_column(struct columns *columns, const struct table_state *state
     column->precision = (uint8_t)stored->precision;
     column->scale = (uint8_t)stored->scale;
     column->named_by = stored->named_by;
+    column->owner = arena_str(&columns->arena, stored->owner);
+    column->is_shared = stored->is_shared;
+    column->is_of_key = stored->is_of_key;
+    column->is_integer = stored->is_integer;
+    column->unit = (enum column_unit)stored->unit;
+    column->moved_to = stored->moved_to;
     for (int32_t i = 0; i < stored->sources.count; i++)
         column->sources[column->source_count++] = arena_str(&columns->arena, stored->sources.items[i]);
 
@@ -220,6 +233,14 @@ struct columns *columns_clone(const struct columns *columns)
     verify(clone != NULL);
     arena_free(&arena);
     return clone;
+}
+
+bool columns_have_integer_decimals(const struct columns *columns)
+{
+    for (int32_t i = 0; i < columns->leaf_count; i++)
+        if (columns->leaves[i]->is_integer)
+            return true;
+    return false;
 }
 
 /* ---- as text ---- */
@@ -303,4 +324,50 @@ void column_put_type(const struct column *column, struct buf *out)
         column_put_type(child, out);
         buf_printf(out, "%s", child->next ? ", " : ">");
     }
+}
+
+void column_put_path(const struct column *column, struct buf *out)
+{
+    if (column->parent && column->parent->parent) {
+        column_put_path(column->parent, out);
+        buf_put_u8(out, '.');
+    }
+    buf_put_str(out, column->name);
+}
+
+/* The last column that the field has moved to. Each step of a cycle in a damaged state counts. */
+static const struct column *successor_of(const struct column *column)
+{
+    for (int steps = 0; column->moved_to && steps < COLUMNS_MAX; steps++) {
+        const struct column *next = column->parent->first_child;
+        while (next && next->id != column->moved_to)
+            next = next->next;
+        if (!next)
+            break;
+        column = next;
+    }
+    return column;
+}
+
+static void put_notes(const struct column *parent, struct buf *out)
+{
+    for (const struct column *column = parent->first_child; column; column = column->next) {
+        const struct column *successor = successor_of(column);
+        if (successor != column) {
+            bool has_same_field_name = successor->source_count > 0 && column->source_count > 0 &&
+                                       str_eq(successor->sources[0], column->sources[0]);
+            buf_printf(out, "The column ");
+            column_put_path(successor, out);
+            buf_printf(out, " lacks the values that were written %s. They are in the column ",
+                       has_same_field_name ? "with another type or field number" : "under an earlier name");
+            column_put_path(column, out);
+            buf_printf(out, ".%c", 0);
+        }
+        put_notes(column, out);
+    }
+}
+
+void columns_put_notes(const struct columns *columns, struct buf *out)
+{
+    put_notes(columns->root, out);
 }

@@ -5,7 +5,8 @@
  * map has a key and a value. Every column but the root and the keys of maps is optional.
  *
  * A column's SOURCES are the field names and the Protobuf identities that have been written to it. The first
- * is the field's latest name. PURE.
+ * is the field's latest name. Its OWNER is the first record type that has had the field. It is SHARED once
+ * another type has had it too. PURE.
  */
 #ifndef BROKER_TABLE_FORMAT_COLUMNS_H
 #define BROKER_TABLE_FORMAT_COLUMNS_H
@@ -32,6 +33,9 @@ enum record_column {
     RECORD_COLUMNS,
 };
 
+/* What a long counts. Release 1.2.0 has not noted that. These numbers are stored. */
+enum column_unit { UNIT_UNKNOWN, UNIT_NONE, UNIT_TIME_OF_DAY };
+
 struct column {
     int32_t id;
     struct str name;
@@ -40,6 +44,13 @@ struct column {
     struct str sources[COLUMN_SOURCES_MAX];
     int32_t source_count;
     int32_t named_by; /* The highest id of a schema that has this field, or 0. */
+    struct str owner;
+    bool is_shared;
+    bool is_of_key;   /* It is at the top level, and holds a field of the key. */
+    bool is_integer;  /* A decimal of up to 18 digits is stored as one. Release 1.2.0 stores bytes. */
+    bool is_required; /* Only the columns of a delete file are. */
+    enum column_unit unit;
+    int32_t moved_to; /* The id of a sibling that has its field's name, but lacks these values; or 0. */
     struct column *parent, *first_child, *next;
 
     /* columns_lay_out() sets the rest. */
@@ -68,6 +79,11 @@ static inline bool column_is_map_key(const struct column *column)
     return column->parent && column->parent->kind == SHAPE_MAP && column->parent->first_child == column;
 }
 
+static inline bool column_is_optional(const struct column *column)
+{
+    return !column->is_required && !column_is_map_key(column);
+}
+
 struct columns *columns_new(void);                             /* With only the record's columns. */
 struct columns *columns_read(const struct table_state *state); /* NULL: they are malformed. */
 struct columns *columns_clone(const struct columns *columns);
@@ -80,6 +96,12 @@ void columns_write(const struct columns *columns, struct arena *arena, struct ta
 struct column *columns_add(struct columns *columns, struct column *parent, struct str name,
                            enum shape_kind kind);
 void columns_lay_out(struct columns *columns);
+
+bool columns_have_integer_decimals(const struct columns *columns);
+
+void column_put_path(const struct column *column, struct buf *out); /* For people: lines.element.price */
+/* A sentence for each column with `moved_to`, each ending with a NUL byte. */
+void columns_put_notes(const struct columns *columns, struct buf *out);
 
 void columns_put_json(const struct columns *columns, struct buf *out); /* As Iceberg's schema. */
 void column_put_type(const struct column *column, struct buf *out);    /* For people: list<string>. */

@@ -1,9 +1,9 @@
 /* iceberg_manifests.c - manifests and manifest lists, as Avro files with one block. See iceberg.h. */
 #include "broker/services/table/format/bounds.h"
 #include "broker/services/table/format/iceberg.h"
+#include "common/minmax.h"
 
-enum { ENTRY_EXISTING, ENTRY_ADDED };
-enum { CONTENT_DATA = 0, SPEC_ID = 0, NOT_NULL = 1 };
+enum { SPEC_ID = 0, NOT_NULL = 1 };
 
 #define SYNC_MARKER "cairn-avro-block"
 
@@ -31,6 +31,7 @@ static const char MANIFEST_SCHEMA[] = RECORD("manifest_entry",
         FIELD("partition", RECORD("r102", ""), 102) ","
         FIELD("record_count", LONG, 103) ","
         FIELD("file_size_in_bytes", LONG, 104) ","
+        NULLABLE("column_sizes", BY_COLUMN(LONG, 117, 118), 108) ","
         NULLABLE("value_counts", BY_COLUMN(LONG, 119, 120), 109) ","
         NULLABLE("null_value_counts", BY_COLUMN(LONG, 121, 122), 110) ","
         NULLABLE("lower_bounds", BY_COLUMN(BYTES, 126, 127), 125) ","
@@ -127,27 +128,88 @@ static void put_metric(struct buf *out, const struct table_state_file *file, enu
         buf_put_varint(out, 0);
 }
 
-static void put_entry(struct buf *out, const struct table_state *state, const struct table_state_file *file)
+static void put_sizes(struct buf *out, const struct table_state_file *file)
 {
-    buf_put_varint(out, file->sequence == state->sequence ? ENTRY_ADDED : ENTRY_EXISTING);
-    put_not_null(out, file->nonce);
-    put_not_null(out, file->sequence);
-    put_not_null(out, file->sequence);
-
-    buf_put_varint(out, CONTENT_DATA);
-    put_url(out, state, object_of_file(file));
-    put_text(out, "PARQUET", strlen("PARQUET"));
-    buf_put_varint(out, file->rows);
-    buf_put_varint(out, file->size);
-    for (int metric = 0; metric < METRICS; metric++)
-        put_metric(out, file, (enum metric)metric);
+    put_not_null(out, file->sizes.count);
+    for (int32_t i = 0; i < file->sizes.count; i++) {
+        buf_put_varint(out, file->sizes.items[i].column_id);
+        buf_put_varint(out, file->sizes.items[i].size);
+    }
+    if (file->sizes.count > 0)
+        buf_put_varint(out, 0);
 }
 
-void iceberg_put_manifest(const struct table_state *state, const struct columns *columns, struct buf *out)
+struct manifest_writer {
+    const struct table_state *state;
+    struct manifest_summary summary;
+    struct buf block;
+};
+
+struct entry {
+    struct object_name name;
+    int64_t rows, size;
+    bool is_removed;
+};
+
+/* The entry of a file that goes names the snapshot that removes it, and keeps the file's sequence number. */
+static void begin_entry(struct manifest_writer *self, struct entry entry)
 {
-    struct buf text = {0}, block = {0};
+    struct buf *out = &self->block;
+    enum entry_status status = entry.name.sequence == self->state->sequence ? ENTRY_ADDED : ENTRY_EXISTING;
+    if (entry.is_removed)
+        status = ENTRY_DELETED;
+    else
+        self->summary.min_sequence = min_of(self->summary.min_sequence, entry.name.sequence);
+    self->summary.files[status]++;
+    self->summary.rows[status] += entry.rows;
+
+    buf_put_varint(out, status);
+    put_not_null(out, entry.is_removed ? self->state->nonce : entry.name.nonce);
+    put_not_null(out, entry.name.sequence);
+    put_not_null(out, entry.name.sequence);
+
+    buf_put_varint(out, entry.name.kind == OBJECT_DATA ? CONTENT_DATA : CONTENT_DELETES);
+    put_url(out, self->state, entry.name);
+    put_text(out, "PARQUET", strlen("PARQUET"));
+    buf_put_varint(out, entry.rows);
+    buf_put_varint(out, entry.size);
+}
+
+static void put_data_entry(struct manifest_writer *self, const struct table_state_file *file, bool is_removed)
+{
+    begin_entry(self, (struct entry){object_of_file(file), file->rows, file->size, is_removed});
+    put_sizes(&self->block, file);
+    for (int metric = 0; metric < METRICS; metric++)
+        put_metric(&self->block, file, (enum metric)metric);
+}
+
+/* Both bounds of the path are the data file's, by which readers know that it applies to no other. */
+static void put_delete_entries(struct manifest_writer *self, const struct table_state_file *file,
+                               bool is_removed)
+{
+    for (int32_t i = 0; i < file->deletes.count; i++) {
+        const struct table_state_delete *deletes = &file->deletes.items[i];
+        begin_entry(self,
+                    (struct entry){object_of_deletes(deletes), deletes->rows, deletes->size, is_removed});
+        put_sizes(&self->block, &(struct table_state_file){0});
+
+        for (int metric = 0; metric < METRICS; metric++) {
+            put_not_null(&self->block, 1);
+            buf_put_varint(&self->block, DELETE_PATH_ID);
+            if (metric >= LOWER_BOUNDS)
+                put_url(&self->block, self->state, object_of_file(file));
+            else
+                buf_put_varint(&self->block, metric == VALUE_COUNTS ? deletes->rows : 0);
+            buf_put_varint(&self->block, 0);
+        }
+    }
+}
+
+static void begin_manifest(struct buf *out, const struct columns *columns, enum manifest_content content)
+{
+    struct buf text = {0};
     begin_file(out, MANIFEST_SCHEMA);
-    put_property(out, "content", "data");
+    put_property(out, "content", content == CONTENT_DATA ? "data" : "deletes");
     put_property(out, "partition-spec", "[]");
     put_property(out, "partition-spec-id", "0");
 
@@ -159,53 +221,76 @@ void iceberg_put_manifest(const struct table_state *state, const struct columns 
     buf_printf(&text, "%d%c", columns->schema_id, 0);
     put_property(out, "schema-id", (const char *)text.data);
     buf_free(&text);
+}
+
+struct manifest_summary iceberg_put_manifest(const struct table_state *state, const struct columns *columns,
+                                             enum manifest_content content, const struct removals *removals,
+                                             struct buf *out)
+{
+    struct manifest_writer self = {.state = state, .summary.min_sequence = state->sequence};
+    const file_list *removed = content == CONTENT_DATA ? &removals->files : &removals->deletes;
+    void (*put)(struct manifest_writer *, const struct table_state_file *, bool) =
+        content == CONTENT_DATA ? put_data_entry : put_delete_entries;
 
     for (int32_t i = 0; i < state->files.count; i++)
-        put_entry(&block, state, &state->files.items[i]);
-    end_file(out, state->files.count, &block);
+        put(&self, &state->files.items[i], false);
+    for (size_t i = 0; i < removed->count; i++)
+        put(&self, &removed->items[i], true);
+
+    size_t start = out->size;
+    const int64_t *files = self.summary.files;
+    begin_manifest(out, columns, content);
+    end_file(out, files[ENTRY_EXISTING] + files[ENTRY_ADDED] + files[ENTRY_DELETED], &self.block);
+    self.summary.size = (int64_t)(out->size - start);
+    return self.summary;
 }
 
 /* ---- manifest lists ---- */
 
-static void put_listed(struct buf *out, const struct table_state *state,
-                       const struct table_state_manifest *manifest, struct table_totals added)
+static void put_listed(struct manifest_writer *self, struct object_name name, enum manifest_content content,
+                       const struct manifest_summary *summary)
 {
-    const int64_t numbers[] = {manifest->size,
+    const int64_t numbers[] = {summary->size,
                                SPEC_ID,
-                               CONTENT_DATA,
-                               manifest->sequence,
-                               manifest->min_sequence,
-                               manifest->nonce,
-                               added.files,
-                               manifest->files - added.files,
-                               0,
-                               added.rows,
-                               manifest->rows - added.rows,
-                               0};
+                               content,
+                               name.sequence,
+                               summary->min_sequence,
+                               name.nonce,
+                               summary->files[ENTRY_ADDED],
+                               summary->files[ENTRY_EXISTING],
+                               summary->files[ENTRY_DELETED],
+                               summary->rows[ENTRY_ADDED],
+                               summary->rows[ENTRY_EXISTING],
+                               summary->rows[ENTRY_DELETED]};
 
-    put_url(out, state, object_of_manifest(manifest, OBJECT_MANIFEST));
+    put_url(&self->block, self->state, name);
     for (size_t i = 0; i < countof(numbers); i++)
-        buf_put_varint(out, numbers[i]);
+        buf_put_varint(&self->block, numbers[i]);
 }
 
-void iceberg_put_manifest_list(const struct table_state *state, int64_t newest_size, struct buf *out)
+void iceberg_put_manifest_list(const struct table_state *state,
+                               const struct manifest_summary newest[MANIFEST_CONTENTS], struct buf *out)
 {
-    struct table_state_manifest newest = state_describe_manifest(state);
-    struct table_totals added = {0};
-    struct buf block = {0};
+    struct manifest_writer self = {.state = state};
+    int64_t count = state->manifests.count;
 
-    newest.size = newest_size;
-    for (int32_t i = 0; i < state->files.count; i++)
-        if (state->files.items[i].sequence == state->sequence) {
-            added.files++;
-            added.rows += state->files.items[i].rows;
-        }
+    for (int content = 0; content < MANIFEST_CONTENTS; content++) {
+        if (manifest_is_empty(&newest[content]))
+            continue;
+        put_listed(&self, (struct object_name){OBJECT_MANIFEST, state->sequence, state->nonce, content},
+                   (enum manifest_content)content, &newest[content]);
+        count++;
+    }
 
-    if (newest.files > 0)
-        put_listed(&block, state, &newest, added);
-    for (int32_t i = 0; i < state->manifests.count; i++)
-        put_listed(&block, state, &state->manifests.items[i], (struct table_totals){0});
+    for (int32_t i = 0; i < state->manifests.count; i++) {
+        const struct table_state_manifest *full = &state->manifests.items[i];
+        const struct manifest_summary summary = {full->size,
+                                                 full->min_sequence,
+                                                 {[ENTRY_EXISTING] = full->files},
+                                                 {[ENTRY_EXISTING] = full->rows}};
+        put_listed(&self, object_of_manifest(full, OBJECT_MANIFEST), CONTENT_DATA, &summary);
+    }
 
     begin_file(out, LIST_SCHEMA);
-    end_file(out, state->manifests.count + (newest.files > 0), &block);
+    end_file(out, count, &self.block);
 }

@@ -144,6 +144,13 @@ static void put_values(struct buf *out, const struct column *column, const struc
         out->data[start + i / 8] |= (uint8_t)(values->data[i] << i % 8);
 }
 
+void parquet_leaf_free(struct parquet_leaf *leaf)
+{
+    buf_free(&leaf->levels);
+    buf_free(&leaf->values);
+    buf_free(&leaf->pages);
+}
+
 void parquet_close_page(const struct column *column, struct parquet_leaf *leaf, struct buf *scratch)
 {
     size_t count = leaf->levels.size / sizeof(struct parquet_level), start = leaf->pages.size;
@@ -154,7 +161,8 @@ void parquet_close_page(const struct column *column, struct parquet_leaf *leaf, 
     scratch->size = 0;
     if (column->repetition)
         put_levels(scratch, leaf->levels.data + offsetof(struct parquet_level, repetition), count);
-    put_levels(scratch, leaf->levels.data + offsetof(struct parquet_level, definition), count);
+    if (column->definition)
+        put_levels(scratch, leaf->levels.data + offsetof(struct parquet_level, definition), count);
     put_values(scratch, column, &leaf->values);
     codec_pack(CODEC_ZSTD, ZSTD_LEVEL, scratch->data, scratch->size, &packed);
 
@@ -207,6 +215,21 @@ static int32_t count_elements(const struct column *column)
     return count;
 }
 
+static int32_t physical_type_of(const struct column *column)
+{
+    if (column->kind != SHAPE_DECIMAL || !cell_is_integer(column))
+        return TYPES[column->kind].physical;
+    return cell_size(column) == sizeof(int32_t) ? TYPE_INT32 : TYPE_INT64;
+}
+
+static void put_decimal_type(struct thrift *element, const struct column *column)
+{
+    struct thrift logical = begin_struct(element, 10), decimal = begin_struct(&logical, 5);
+    put_i32(&decimal, 1, column->scale);
+    put_i32(&decimal, 2, column->precision);
+    end_structs(&decimal, 2);
+}
+
 static void put_timestamp_type(struct thrift *element, const struct column *column)
 {
     struct thrift logical = begin_struct(element, 10), timestamp = begin_struct(&logical, 8);
@@ -220,11 +243,11 @@ static void put_element(struct buf *out, const struct column *column)
 {
     struct thrift element = {out, 0};
     if (column_is_leaf(column))
-        put_i32(&element, 1, TYPES[column->kind].physical);
-    if (column->kind == SHAPE_DECIMAL)
-        put_i32(&element, 2, cell_decimal_size(column->precision));
+        put_i32(&element, 1, physical_type_of(column));
+    if (physical_type_of(column) == TYPE_FIXED)
+        put_i32(&element, 2, cell_size(column));
     if (column->parent)
-        put_i32(&element, 3, column_is_map_key(column) ? REQUIRED : OPTIONAL);
+        put_i32(&element, 3, column_is_optional(column) ? OPTIONAL : REQUIRED);
     put_string(&element, 4, column->name);
 
     if (!column_is_leaf(column))
@@ -240,6 +263,8 @@ static void put_element(struct buf *out, const struct column *column)
         put_i32(&element, 9, column->id);
     if (column->kind == SHAPE_INSTANT || column->kind == SHAPE_LOCAL_TIMESTAMP)
         put_timestamp_type(&element, column);
+    if (column->kind == SHAPE_DECIMAL)
+        put_decimal_type(&element, column);
     end_structs(&element, 1);
 }
 
@@ -280,7 +305,7 @@ static void put_chunk(struct buf *out, const struct column *leaf, const struct t
     put_i64(&at, 2, pos);
 
     struct thrift meta = begin_struct(&at, 3);
-    put_i32(&meta, 1, TYPES[leaf->kind].physical);
+    put_i32(&meta, 1, physical_type_of(leaf));
     put_list(&meta, 2, THRIFT_I32, 2);
     buf_put_varint(out, ENCODING_PLAIN);
     buf_put_varint(out, ENCODING_RLE);
@@ -320,9 +345,9 @@ static void put_footer(struct buf *out, const struct columns *columns, const str
 }
 
 void parquet_finish(const struct columns *columns, struct table_state *index, struct table_state_file *file,
-                    struct buf *out)
+                    struct arena *arena, struct buf *out)
 {
-    struct arena arena = {0};
+    struct arena scratch = {0};
     verify(index->chunks.count == columns->leaf_count);
 
     const uint8_t *chunk = out->data + PARQUET_MAGIC_SIZE;
@@ -331,7 +356,7 @@ void parquet_finish(const struct columns *columns, struct table_state *index, st
     verify(chunk == out->data + out->size);
 
     struct table_state whole = {.sequence = file->sequence, .nonce = file->nonce, .chunks = index->chunks};
-    columns_write(columns, &arena, &whole);
+    columns_write(columns, &scratch, &whole);
     file->index_pos = (int64_t)out->size;
     state_encode(&whole, out);
     file->index_size = (int32_t)((int64_t)out->size - file->index_pos);
@@ -342,5 +367,8 @@ void parquet_finish(const struct columns *columns, struct table_state *index, st
     buf_put(out, PARQUET_MAGIC, PARQUET_MAGIC_SIZE);
 
     file->size = (int64_t)out->size;
-    arena_free(&arena);
+    wire_array(arena, &file->sizes, table_state_size, min_of(columns->leaf_count, PARQUET_SIZES_MAX));
+    for (int32_t i = 0; i < file->sizes.count; i++)
+        file->sizes.items[i] = (struct table_state_size){columns->leaves[i]->id, index->chunks.items[i].size};
+    arena_free(&scratch);
 }

@@ -13,10 +13,12 @@
 #define BROKER_TABLE_FORMAT_PARQUET_H
 
 #include "broker/services/table/format/columns.h"
+#include "common/cursor.h"
 
 #define PARQUET_MAGIC "PAR1"
 
 enum { PARQUET_MAGIC_SIZE = 4 };
+enum { PARQUET_SIZES_MAX = 100 }; /* So many leaves of a file have their size in its manifest. */
 
 struct parquet_level {
     uint8_t repetition, definition;
@@ -29,14 +31,23 @@ struct parquet_leaf {
     int64_t value_count, unpacked_size; /* Of `pages`. */
 };
 
+void parquet_leaf_free(struct parquet_leaf *leaf);
+
 /* Moves the open page to `pages`. */
 void parquet_close_page(const struct column *column, struct parquet_leaf *leaf, struct buf *scratch);
 
 /*
- * `out` has the magic and the chunks that `index` lists. This appends the rest, and sets the size and the
+ * Reads the next page of a chunk that this writer has made, as the leaf's open page. Returns its rows, or -1
+ * if it is damaged.
+ */
+int64_t parquet_read_page(const struct column *column, struct cursor *chunk, struct parquet_leaf *leaf,
+                          struct buf *scratch);
+
+/*
+ * `out` has the magic and the chunks that `index` lists. This appends the rest, and sets the sizes and the
  * index of `file`, whose other fields are set.
  */
 void parquet_finish(const struct columns *columns, struct table_state *index, struct table_state_file *file,
-                    struct buf *out);
+                    struct arena *arena, struct buf *out);
 
 #endif

@@ -3,33 +3,29 @@
 
 #include "broker/base/schema/proto_json.h"
 #include "broker/services/table/format/bounds.h"
+#include "broker/services/table/format/envelope.h"
+#include "broker/services/table/format/leaf_copy.h"
 #include "broker/services/table/format/shredder.h"
 #include "common/minmax.h"
 
 enum { OPEN_PAGES_SIZE_MAX = 4 * 1024 * 1024 };
 
-struct leaf_mark { /* The sizes of a leaf's open page before the present row. */
-    size_t levels, values;
-};
-
 struct rows {
     const struct columns *columns;
     struct shredder shredder;
-    struct leaf_mark *marks;
     struct table_state_bound bounds[BOUNDS_MAX];
     int32_t bound_leaves[BOUNDS_MAX], bound_count;
 
     struct rows_size size;
     size_t open_size;  /* Of the open pages. */
     int64_t newest_ms; /* INT64_MAX: a record has no timestamp. */
-    struct buf why, scratch;
+    struct buf why, reason, scratch;
 };
 
 struct rows *rows_new(const struct columns *columns)
 {
     struct rows *rows = mem_zalloc(sizeof *rows);
     rows->columns = columns;
-    rows->marks = mem_alloc((size_t)columns->leaf_count * sizeof *rows->marks);
     shredder_init(&rows->shredder, columns);
 
     for (int32_t i = 0; i < columns->leaf_count && rows->bound_count < BOUNDS_MAX; i++)
@@ -47,8 +43,8 @@ void rows_free(struct rows *rows)
 
     shredder_free(&rows->shredder);
     buf_free(&rows->why);
+    buf_free(&rows->reason);
     buf_free(&rows->scratch);
-    mem_free(rows->marks);
     mem_free(rows);
 }
 
@@ -103,6 +99,15 @@ static void close_pages(struct rows *rows)
     release_buffers(rows);
 }
 
+static void count_rows(struct rows *rows, int64_t count, size_t size)
+{
+    rows->size.count += count;
+    rows->size.unpacked += (int64_t)size;
+    rows->open_size += size;
+    if (rows->open_size >= OPEN_PAGES_SIZE_MAX)
+        close_pages(rows);
+}
+
 /* ---- a row ---- */
 
 static struct schema_value text_value(enum value_kind kind, struct str text)
@@ -126,45 +131,75 @@ static void add_error(struct rows *rows, struct str sentence)
     buf_put(&rows->why, sentence.data, (size_t)sentence.size);
 }
 
-/* false: it has left nothing in the columns, and `why` has the reason. */
-static bool put_fields(struct rows *rows, const struct row *row)
+/* Returns false for an event without a row. */
+static bool put_fields(struct rows *rows, const struct row_part *part)
 {
     struct shredder *shredder = &rows->shredder;
-    for (int32_t i = 0; i < rows->columns->leaf_count; i++)
-        rows->marks[i] = (struct leaf_mark){shredder->leaves[i].levels.size, shredder->leaves[i].values.size};
-
-    shredder_expect(shredder, row->binding, row->schema->type);
-    if (!schema_visit(row->schema, row->payload, &shredder->visitor, &rows->why))
-        return true;
-
-    for (int32_t i = 0; i < rows->columns->leaf_count; i++) {
-        shredder->leaves[i].levels.size = rows->marks[i].levels;
-        shredder->leaves[i].values.size = rows->marks[i].values;
+    struct schema_visitor *visitor = &shredder->visitor;
+    struct envelope_visitor envelope;
+    if (part->is_event) {
+        envelope_visitor_init(&envelope, visitor);
+        visitor = &envelope.visitor;
     }
 
-    /* The buffers have grown all the same, and are released when the pages close. */
-    rows->open_size += shredder->row_size;
-    shredder_begin_row(shredder);
-    return false;
+    rows->reason.size = 0;
+    shredder_expect(shredder, part->binding, part->json ? SCHEMA_JSON : part->schema->type);
+    enum err err = part->json ? json_visit(part->json, visitor, &rows->reason)
+                              : schema_visit(part->schema, part->payload, visitor, &rows->reason);
+    bool lacks_row = !err && part->is_event && !envelope.has_row;
+    if (err || lacks_row)
+        shredder_take_back(shredder, part->binding);
+
+    if (err) {
+        /* The buffers have grown all the same, and are released when the pages close. */
+        rows->open_size += shredder->row_size;
+        shredder->row_size = 0;
+        shredder->has_unknown_field = false;
+        add_error(rows, buf_text(&rows->reason));
+    } else if (shredder->misfits.size) {
+        add_error(rows, buf_text(&shredder->misfits));
+    }
+    return !lacks_row;
 }
 
-static void put_value(struct rows *rows, const struct row *row)
+/* Returns false for an event that deletes its key's row. */
+static bool put_value(struct rows *rows, const struct row *row)
 {
+    const struct row_part *part = &row->value;
     struct str value = str_of_bytes(row->record->value);
     if (value.size < 0)
-        return;
+        return true;
 
-    if (!str_empty(row->error))
-        add_error(rows, row->error);
-    else if (!row->schema && utf8_valid_size(value) == value.size)
-        put(rows, COLUMN_VALUE, text_value(VALUE_STRING, value));
-    else if (!row->schema)
+    bool has_row = part->binding ? put_fields(rows, part) : !row->is_delete;
+    if (!has_row && row->record->key.size >= 0)
+        return false;
+    if (!has_row)
+        add_error(rows, STR("The event has no row."));
+    if (!str_empty(part->error))
+        add_error(rows, part->error);
+
+    bool is_text = row->text.size >= 0 && (part->json || utf8_is_valid(row->text));
+    if (part->binding && rows->shredder.has_unknown_field)
+        add_error(rows, is_text ? STR("The value has fields that its schema lacks. They are only in _value.")
+                                : STR("The value has fields that its schema lacks. They are only in _raw."));
+    if (!part->binding && !is_text && !rows->why.size)
         add_error(rows, STR("The value has no schema, and is not UTF-8."));
-    else if (put_fields(rows, row) && rows->shredder.has_unknown_field)
-        add_error(rows, STR("The value has fields that its schema lacks. They are only in _raw."));
 
-    if (rows->why.size)
-        put(rows, COLUMN_RAW, text_value(VALUE_BYTES, value));
+    if (rows->why.size || !part->binding)
+        put(rows, is_text ? COLUMN_VALUE : COLUMN_RAW,
+            is_text ? text_value(VALUE_STRING, row->text) : text_value(VALUE_BYTES, value));
+    return true;
+}
+
+static void put_key(struct rows *rows, const struct row *row)
+{
+    put(rows, COLUMN_KEY, text_value(VALUE_BYTES, str_of_bytes(row->record->key)));
+    if (row->key.binding)
+        put_fields(rows, &row->key);
+    if (!str_empty(row->key.error))
+        add_error(rows, row->key.error);
+    if (row->needs_key && row->record->key.size < 0)
+        add_error(rows, STR("The record has no key, so no other one replaces its row."));
 }
 
 /* Each byte that is not UTF-8 becomes U+FFFD. The result lives in rows->scratch. */
@@ -227,17 +262,18 @@ static void put_timestamp(struct rows *rows, int64_t ms)
     }
 }
 
-void rows_add(struct rows *rows, const struct row *row)
+bool rows_add(struct rows *rows, const struct row *row)
 {
     const struct record *record = row->record;
     rows->why.size = 0;
     shredder_begin_row(&rows->shredder);
 
-    /* The value comes first, because a failure takes back all that the row has. */
-    put_value(rows, row);
+    if (!put_value(rows, row))
+        return false;
+
+    put_key(rows, row);
     put(rows, COLUMN_PARTITION, (struct schema_value){.kind = VALUE_INTEGER, .integer = row->partition});
     put(rows, COLUMN_OFFSET, (struct schema_value){.kind = VALUE_INTEGER, .integer = record->offset});
-    put(rows, COLUMN_KEY, text_value(VALUE_BYTES, str_of_bytes(record->key)));
     put_timestamp(rows, record->timestamp);
     put_headers(rows, record);
 
@@ -247,11 +283,31 @@ void rows_add(struct rows *rows, const struct row *row)
         put(rows, COLUMN_ERROR, text_value(VALUE_STRING, as_utf8(rows, buf_text(&rows->why))));
     shredder_end_row(&rows->shredder);
 
-    rows->size.count++;
-    rows->size.unpacked += (int64_t)rows->shredder.row_size;
-    rows->open_size += rows->shredder.row_size;
-    if (rows->open_size >= OPEN_PAGES_SIZE_MAX)
-        close_pages(rows);
+    count_rows(rows, 1, rows->shredder.row_size);
+    return true;
+}
+
+/* ---- rows of an earlier file ---- */
+
+bool rows_add_stored(struct rows *rows, const struct stored_rows *stored)
+{
+    const struct column *by_id[COLUMNS_MAX] = {0};
+    size_t size = 0;
+    int64_t count = 0;
+    leaf_copy_index(stored->columns->root, by_id);
+    for (int64_t i = 0; i < stored->count; i++)
+        count += !stored->is_deleted[i];
+
+    for (int32_t i = 0; count > 0 && i < rows->columns->leaf_count; i++) {
+        struct parquet_leaf *leaf = &rows->shredder.leaves[i];
+        size_t before = leaf->levels.size + leaf->values.size;
+        if (!leaf_copy(stored, by_id, rows->columns->leaves[i], leaf))
+            return false;
+        size += leaf->levels.size + leaf->values.size - before;
+    }
+
+    count_rows(rows, count, size);
+    return true;
 }
 
 /* ---- the file ---- */
@@ -285,5 +341,5 @@ void rows_finish(struct rows *rows, struct arena *arena, struct table_state_file
     wire_array(arena, &file->bounds, table_state_bound, rows->bound_count);
     memcpy(file->bounds.items, rows->bounds, (size_t)rows->bound_count * sizeof *rows->bounds);
 
-    parquet_finish(rows->columns, &index, file, out);
+    parquet_finish(rows->columns, &index, file, arena, out);
 }

@@ -1,9 +1,12 @@
 /* shredder.c - see shredder.h. */
 #include "broker/services/table/format/shredder.h"
 
+#include "broker/base/schema/avro_logical.h"
 #include "broker/services/table/format/cells.h"
 #include "broker/services/table/format/rows.h"
 #include "common/map.h"
+
+enum { MISFITS_SHOWN_MAX = 3 };
 
 static struct shredder *shredder_of(struct schema_visitor *visitor)
 {
@@ -33,8 +36,9 @@ void shredder_put_empty(struct shredder *shredder, const struct column *column, 
     put_levels(shredder, column, (struct parquet_level){repetition, column->definition});
 }
 
-const char *shredder_put(struct shredder *shredder, const struct column *column, uint8_t repetition,
-                         const struct schema_value *value)
+/* `shape` is NULL if the value is not in one of Kafka Connect's forms. */
+static const char *put_cell(struct shredder *shredder, const struct column *column, const struct shape *shape,
+                            uint8_t repetition, const struct schema_value *value)
 {
     if (value->kind == VALUE_NULL) {
         put_null(shredder, column, repetition);
@@ -43,12 +47,56 @@ const char *shredder_put(struct shredder *shredder, const struct column *column,
 
     struct buf *values = &shredder->leaves[column->first_leaf].values;
     size_t size = values->size;
-    const char *reason = cell_put(column, value, values);
+    const char *reason =
+        shape ? cell_put_form(column, shape, value, values) : cell_put(column, value, values);
+    values->size = reason ? size : values->size;
 
     shredder->row_size += values->size - size;
     if (!reason)
         put_levels(shredder, column, (struct parquet_level){repetition, column->definition});
     return reason;
+}
+
+const char *shredder_put(struct shredder *shredder, const struct column *column, uint8_t repetition,
+                         const struct schema_value *value)
+{
+    return put_cell(shredder, column, NULL, repetition, value);
+}
+
+static void note_misfit(struct shredder *self, const struct column *column, const char *reason)
+{
+    if (self->misfit_count++ >= MISFITS_SHOWN_MAX)
+        return;
+
+    buf_printf(&self->misfits, "%s%s", self->misfits.size ? " " : "", column->parent ? "Column '" : "Record");
+    if (column->parent)
+        column_put_path(column, &self->misfits);
+    buf_printf(&self->misfits, "%s: %s.", column->parent ? "'" : "", reason);
+}
+
+/* Writes the next value, or a null if that does not fit. The root has no null of its own. */
+static void put_next(struct shredder *self, const struct shape *shape, const struct schema_value *value)
+{
+    const struct column *column = self->next->column;
+    const char *reason = NULL;
+    if (column->parent)
+        reason = put_cell(self, column, shape, self->next_repetition, value);
+    else if (value->kind != VALUE_NULL)
+        reason = "the value does not have the type that the schema gives";
+
+    if (reason)
+        note_misfit(self, column, reason);
+    if (reason && column->parent)
+        put_null(self, column, self->next_repetition);
+}
+
+static void take_back_column(struct shredder *self, const struct column *column)
+{
+    for (int32_t i = column->first_leaf; i < column->leaf_end; i++) {
+        self->leaves[i].levels.size = self->marks[i].levels;
+        self->leaves[i].values.size = self->marks[i].values;
+    }
+    self->stamps[column->index] = 0;
 }
 
 static void put_zero(struct shredder *self, const struct binding *field, uint8_t repetition)
@@ -112,6 +160,12 @@ static void finish_value(struct shredder *self)
     self->mode = SHRED_COLUMNS;
     if (self->depth > 0 && self->frames[self->depth - 1].binding->shape->is_union)
         close_struct(self, &self->frames[--self->depth]);
+
+    bool is_at_top = self->depth == 0 || !self->frames[self->depth - 1].binding->column->parent;
+    if (self->spoiled && is_at_top) {
+        take_back_column(self, self->spoiled);
+        self->spoiled = NULL;
+    }
     if (self->depth == 0)
         return;
 
@@ -158,6 +212,14 @@ static bool has_repeated_key(const struct shredder *self, const struct shredder_
     return is_repeated;
 }
 
+/* The map's values are written already, so its whole top-level column becomes null. */
+static void spoil_map(struct shredder *self, const struct column *map)
+{
+    note_misfit(self, map, "the map has a key twice");
+    for (self->spoiled = map; self->spoiled->parent->parent;)
+        self->spoiled = self->spoiled->parent;
+}
+
 static void select_member(struct shredder *self, const struct binding *member)
 {
     const struct shredder_frame *frame = &self->frames[self->depth - 1];
@@ -182,11 +244,38 @@ static void begin_json(struct shredder *self)
     json_visitor_init(&self->json, self->format, values);
 }
 
+static void take_decimal_part(struct shredder *self, const struct schema_value *value)
+{
+    const struct shape base64 = {.form = FORM_BASE64};
+    struct doc number = {.kind = DOC_NUMBER, .text = value->text};
+
+    if (value->kind == VALUE_INTEGER)
+        self->decimal_scale = value->integer;
+    else if (value->kind == VALUE_NUMBER && !doc_int64(&number, &self->decimal_scale))
+        self->decimal_scale = -1;
+    else if ((value->kind == VALUE_BYTES || value->kind == VALUE_STRING) && !self->decimal_bytes.size)
+        cell_put_form(self->columns->of_record[COLUMN_RAW], &base64, value, &self->decimal_bytes);
+}
+
+static void end_decimal(struct shredder *self)
+{
+    bool is_whole = self->decimal_bytes.size > 0 && self->decimal_scale >= 0 &&
+                    self->decimal_scale <= AVRO_DECIMAL_DIGITS_MAX;
+    const struct shape form = {.form = FORM_UNSCALED, .form_digits = (int32_t)self->decimal_scale};
+    struct schema_value value = {.kind = VALUE_RECORD};
+
+    if (is_whole)
+        value = (struct schema_value){.kind = VALUE_BYTES, .text = cell_text(buf_text(&self->decimal_bytes))};
+    put_next(self, &form, &value);
+}
+
 static void leave_inner_value(struct shredder *self)
 {
     if (self->inner_depth > 0)
         return;
 
+    if (self->mode == SHRED_AS_DECIMAL)
+        end_decimal(self);
     if (self->mode == SHRED_AS_JSON) {
         cell_end_text(self->json.out, self->json_start);
         self->row_size += self->json.out->size - self->json_start;
@@ -200,6 +289,9 @@ static bool on_inner_value(struct shredder *self, const struct schema_value *val
 {
     if (self->mode == SHRED_AS_JSON && !relay(self, self->json.visitor.value(&self->json.visitor, value)))
         return false;
+
+    if (self->mode == SHRED_AS_DECIMAL)
+        take_decimal_part(self, value);
 
     self->inner_depth += value->kind >= VALUE_RECORD;
     leave_inner_value(self);
@@ -236,12 +328,20 @@ static bool on_value(struct schema_visitor *visitor, const struct schema_value *
         return true;
     }
 
-    bool is_null_row = value->kind == VALUE_NULL && !column->parent;
-    const char *reason = is_null_row ? NULL : shredder_put(self, column, self->next_repetition, value);
-    if (reason)
-        return visitor_refuse(visitor, ERR_INVALID, "%s", reason);
+    const struct shape *shape = self->next->shape;
+    bool is_container = value->kind >= VALUE_RECORD;
+    if (value->kind == VALUE_RECORD && shape->form == FORM_WITH_SCALE) {
+        self->mode = SHRED_AS_DECIMAL;
+        self->decimal_scale = -1;
+        self->decimal_bytes.size = 0;
+    } else {
+        put_next(self, shape->form ? shape : NULL, value);
+        self->mode = SHRED_NOWHERE;
+    }
 
-    finish_value(self);
+    self->inner_depth = is_container;
+    if (!is_container)
+        finish_value(self);
     return has_room(self);
 }
 
@@ -249,7 +349,7 @@ static bool on_member(struct schema_visitor *visitor, int32_t key, struct str na
 {
     struct shredder *self = shredder_of(visitor);
     if (self->mode != SHRED_COLUMNS)
-        return self->mode == SHRED_NOWHERE ||
+        return self->mode != SHRED_AS_JSON ||
                relay(self, self->json.visitor.member(&self->json.visitor, key, name));
 
     const struct binding *parent = self->frames[self->depth - 1].binding;
@@ -286,7 +386,7 @@ static bool on_end(struct schema_visitor *visitor, enum value_kind kind)
     else if (frame->item_count == 0)
         shredder_put_empty(self, frame->binding->column, frame->repetition);
     else if (kind == VALUE_MAP && self->format == SCHEMA_AVRO && has_repeated_key(self, frame))
-        return visitor_refuse(visitor, ERR_INVALID, "the map has a key twice");
+        spoil_map(self, frame->binding->column);
 
     finish_value(self);
     return has_room(self);
@@ -298,8 +398,8 @@ static bool on_branch(struct schema_visitor *visitor, const struct avro_type *ty
     if (self->mode == SHRED_AS_JSON)
         return relay(self, self->json.visitor.branch(&self->json.visitor, type, index));
 
-    const struct binding *member =
-        self->next->shape->is_union ? binding_member(self->next, index, STR("")) : NULL;
+    bool has_columns = self->mode == SHRED_COLUMNS && self->next->shape->is_union;
+    const struct binding *member = has_columns ? binding_member(self->next, index, STR("")) : NULL;
     if (member) {
         open_frame(self);
         select_member(self, member);
@@ -326,27 +426,25 @@ void shredder_init(struct shredder *shredder, const struct columns *columns)
                                       .end_branch = on_end_branch},
                           .columns = columns,
                           .leaves = mem_zalloc((size_t)columns->leaf_count * sizeof *shredder->leaves),
+                          .marks = mem_alloc((size_t)columns->leaf_count * sizeof *shredder->marks),
                           .stamps = mem_zalloc((size_t)columns->count * sizeof *shredder->stamps)};
 }
 
 void shredder_free(struct shredder *shredder)
 {
-    for (int32_t i = 0; i < shredder->columns->leaf_count; i++) {
-        buf_free(&shredder->leaves[i].levels);
-        buf_free(&shredder->leaves[i].values);
-        buf_free(&shredder->leaves[i].pages);
-    }
+    for (int32_t i = 0; i < shredder->columns->leaf_count; i++)
+        parquet_leaf_free(&shredder->leaves[i]);
     mem_free(shredder->leaves);
+    mem_free(shredder->marks);
     mem_free(shredder->stamps);
+    buf_free(&shredder->misfits);
+    buf_free(&shredder->decimal_bytes);
 }
 
 void shredder_begin_row(struct shredder *shredder)
 {
     shredder->row_stamp = ++shredder->last_stamp;
     shredder->row_size = 0;
-    shredder->has_unknown_field = false;
-    shredder->depth = shredder->inner_depth = 0;
-    shredder->mode = SHRED_COLUMNS;
 }
 
 void shredder_expect(struct shredder *shredder, const struct binding *binding, enum schema_type format)
@@ -354,7 +452,26 @@ void shredder_expect(struct shredder *shredder, const struct binding *binding, e
     shredder->next = binding;
     shredder->next_repetition = 0;
     shredder->format = format;
+    shredder->has_unknown_field = false;
+    shredder->misfits.size = 0;
+    shredder->misfit_count = 0;
     shredder_claim(shredder, binding->column);
+
+    for (int32_t i = binding->column->first_leaf; i < binding->column->leaf_end; i++)
+        shredder->marks[i] =
+            (struct shredder_mark){shredder->leaves[i].levels.size, shredder->leaves[i].values.size};
+}
+
+void shredder_take_back(struct shredder *shredder, const struct binding *binding)
+{
+    if (binding->column->parent)
+        take_back_column(shredder, binding->column);
+    for (int32_t i = 0; !binding->column->parent && i < binding->shape->child_count; i++)
+        take_back_column(shredder, binding->children[i].column);
+
+    shredder->depth = shredder->inner_depth = 0;
+    shredder->mode = SHRED_COLUMNS;
+    shredder->spoiled = NULL;
 }
 
 void shredder_end_row(struct shredder *shredder)

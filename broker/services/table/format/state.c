@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { VERSION = 0, VERSION_SIZE = 2, CRC_SIZE = 4 };
+enum { VERSION = 0, LATER_MODES_VERSION = 1, VERSION_SIZE = 2, CRC_SIZE = 4 };
 
 static const struct {
     const char *folder, *ending;
@@ -18,6 +18,8 @@ static const struct {
     [OBJECT_FILE_LIST] = {"state", "files"},
     [OBJECT_STATE] = {"state", "state"},
     [OBJECT_METADATA] = {"metadata", "metadata.json"},
+    [OBJECT_DELETES] = {"data", "deletes.parquet"},
+    [OBJECT_KEYS] = {"state", "keys"},
 };
 
 struct object_key object_key_of(struct object_name name)
@@ -54,10 +56,15 @@ const char *gap_reason_name(int reason)
     return reason >= 0 && reason < GAP_REASONS ? NAMES[reason] : "unknown";
 }
 
+static uint16_t version_of(const struct table_state *state)
+{
+    return state->mode == TABLE_APPENDS ? VERSION : LATER_MODES_VERSION;
+}
+
 void state_encode(const struct table_state *state, struct buf *out)
 {
     size_t start = out->size;
-    buf_put_u16(out, VERSION);
+    buf_put_u16(out, version_of(state));
     wire_encode(&table_state_message, VERSION, state, out, NULL);
     buf_put_u32(out, crc32c(0, out->data + start, out->size - start));
 }
@@ -71,6 +78,36 @@ static bool is_amount(int64_t number)
 static bool is_time(int64_t ms)
 {
     return ms > INT64_MIN / 2 && ms < INT64_MAX / 2;
+}
+
+static bool has_valid_deletes(const struct table_state_file *file)
+{
+    int64_t rows = 0;
+    for (int32_t i = 0; i < file->deletes.count; i++) {
+        const struct table_state_delete *deletes = &file->deletes.items[i];
+        bool has_sizes = is_amount(deletes->size) && is_amount(deletes->chunk_pos) &&
+                         deletes->chunk_size > 0 && deletes->chunk_size <= STATE_SIZE_MAX;
+        if (!has_sizes || deletes->rows <= 0 || deletes->rows > FILE_ROWS_MAX)
+            return false;
+        rows += deletes->rows;
+    }
+    return rows <= file->rows && is_time(file->deleted_ms);
+}
+
+static bool has_valid_upserts(const struct table_state *state)
+{
+    bool is_valid = state->mode >= 0 && state->mode < TABLE_MODES && state->last_file_id >= 0;
+    for (int32_t i = 0; i < state->files.count; i++) {
+        const struct table_state_file *file = &state->files.items[i];
+        is_valid &= has_valid_deletes(file) && (!state_has_upserts(state) || file->rows <= FILE_ROWS_MAX);
+    }
+
+    for (int32_t i = 0; i < state->key_parts.count; i++) {
+        const struct table_state_key_part *part = &state->key_parts.items[i];
+        is_valid &= part->depth >= 0 && part->depth <= KEY_DEPTH_MAX && part->count > 0 &&
+                    part->count <= KEY_PART_COUNT_MAX;
+    }
+    return is_valid;
 }
 
 static bool is_valid_file(const struct table_state_file *file)
@@ -120,7 +157,7 @@ static bool has_valid_numbers(const struct table_state *state)
 
 struct table_state *state_decode(struct bytes bytes, struct object_name name, struct arena *arena)
 {
-    if (bytes.size < VERSION_SIZE + CRC_SIZE || get_be16(bytes.data) != VERSION)
+    if (bytes.size < VERSION_SIZE + CRC_SIZE || get_be16(bytes.data) > LATER_MODES_VERSION)
         return NULL;
 
     size_t size = (size_t)bytes.size - CRC_SIZE;
@@ -132,7 +169,9 @@ struct table_state *state_decode(struct bytes bytes, struct object_name name, st
 
     struct table_state *state = decoded;
     bool is_named = state->sequence == name.sequence && state->nonce == name.nonce;
-    return is_named && has_valid_numbers(state) ? state : NULL;
+    bool is_valid =
+        get_be16(bytes.data) == version_of(state) && has_valid_numbers(state) && has_valid_upserts(state);
+    return is_named && is_valid ? state : NULL;
 }
 
 void *state_grow(struct arena *arena, const void *items, int32_t count, size_t item_size)
@@ -189,12 +228,32 @@ void position_rewind(struct table_state_position *position, int64_t offset, int3
     position->epoch = min_of(last, epoch);
 }
 
+int64_t file_deleted_rows(const struct table_state_file *file)
+{
+    int64_t rows = 0;
+    for (int32_t i = 0; i < file->deletes.count; i++)
+        rows += file->deletes.items[i].rows;
+    return rows;
+}
+
+void removals_add_file(struct removals *removals, const struct table_state_file *file)
+{
+    vec_push(&removals->files, *file);
+    if (file->deletes.count > 0)
+        vec_push(&removals->deletes, *file);
+}
+
 struct table_totals state_totals(const struct table_state *state)
 {
     struct table_totals totals = {.files = state->files.count};
     for (int32_t i = 0; i < state->files.count; i++) {
-        totals.rows += state->files.items[i].rows;
-        totals.bytes += state->files.items[i].size;
+        const struct table_state_file *file = &state->files.items[i];
+        totals.rows += file->rows;
+        totals.bytes += file->size;
+        totals.deleted_rows += file_deleted_rows(file);
+        totals.delete_files += file->deletes.count;
+        for (int32_t d = 0; d < file->deletes.count; d++)
+            totals.bytes += file->deletes.items[d].size;
     }
 
     for (int32_t i = 0; i < state->manifests.count; i++) {

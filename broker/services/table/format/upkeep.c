@@ -2,6 +2,7 @@
 #include "broker/services/table/format/upkeep.h"
 
 #include "broker/services/table/format/bounds.h"
+#include "common/bugs.h"
 #include "common/minmax.h"
 
 /* A merged file spans at most this part of the retention, because it is dropped as a whole. */
@@ -91,13 +92,77 @@ void upkeep_replace(struct table_state *state, struct arena *arena, const struct
 
     for (int32_t i = 0, next = 0; i < state->files.count; i++) {
         bool is_source = next < plan->count && plan->indexes[next] == i;
-        if (!is_source || next == 0)
+        if (!is_source || (next == 0 && merged))
             files[count++] = is_source ? *merged : state->files.items[i];
         next += is_source;
     }
 
     state->files.items = files;
     state->files.count = count;
+}
+
+/* ---- rewriting ---- */
+
+struct rewriting {
+    struct merge_plan plan;
+    int64_t rows, size; /* Of the result. */
+};
+
+/* The first file is always taken. Returns false if there is no room for this one. */
+static bool take_for_rewrite(struct rewriting *self, const struct table_state *state, int32_t index,
+                             const struct table_limits *limits)
+{
+    const struct table_state_file *file = &state->files.items[index];
+    int64_t rows = file->rows - file_deleted_rows(file), size = rows > 0 ? file->size / file->rows * rows : 0;
+    bool has_room = self->plan.count < MERGED_FILES_MAX && self->rows + rows <= limits->file_rows &&
+                    self->size + size <= limits->file_size;
+    if (self->plan.count > 0 && !has_room)
+        return false;
+
+    self->plan.indexes[self->plan.count++] = index;
+    self->rows += rows;
+    self->size += size;
+    return true;
+}
+
+static bool needs_rewrite(const struct table_state_file *file, const struct table_ages *ages)
+{
+    int64_t deleted = file_deleted_rows(file);
+    bool is_overdue = file->deleted_ms < ages->erased_before_ms && !has_bug(BUG_UPSERT_NEVER_ERASES);
+    return deleted > 0 && (2 * deleted >= file->rows || is_overdue);
+}
+
+/* A file's level is that of its rows here, as deletes make files shrink. Returns -1 for a large one. */
+static int32_t small_level_of(const struct table_state_file *file, const struct table_limits *limits)
+{
+    int64_t rows = file->rows - file_deleted_rows(file);
+    int32_t level = 0;
+    if (file->size > limits->file_size / REWRITTEN_FILES || rows > limits->file_rows / REWRITTEN_FILES)
+        return -1;
+
+    for (; rows >= REWRITTEN_FILES; rows /= REWRITTEN_FILES)
+        level++;
+    return level;
+}
+
+struct merge_plan upkeep_plan_rewrite(const struct table_state *state, const struct table_limits *limits,
+                                      const struct table_ages *ages)
+{
+    enum { LEVELS = 8 };
+    struct rewriting needed = {0}, small[LEVELS] = {0};
+
+    for (int32_t i = 0; i < state->files.count; i++) {
+        int32_t level = small_level_of(&state->files.items[i], limits);
+        if (needs_rewrite(&state->files.items[i], ages))
+            take_for_rewrite(&needed, state, i, limits);
+        else if (level >= 0 && level < LEVELS)
+            take_for_rewrite(&small[level], state, i, limits);
+    }
+
+    for (int level = 0; level < LEVELS && !needed.plan.count; level++)
+        if (small[level].plan.count >= min_of(REWRITTEN_FILES, limits->merged_files))
+            return small[level].plan;
+    return needed.plan;
 }
 
 /* ---- full manifests ---- */
@@ -151,13 +216,16 @@ bool upkeep_has_expired_files(const struct table_state *state, const struct tabl
     return upkeep_expired_manifest(state, ages) >= 0;
 }
 
-void upkeep_drop_files(struct table_state *state, struct arena *arena, const struct table_ages *ages)
+void upkeep_drop_files(struct table_state *state, struct arena *arena, const struct table_ages *ages,
+                       struct removals *removals)
 {
     struct table_state_file *files = arena_alloc(arena, ((size_t)state->files.count + 1) * sizeof *files);
     int32_t count = 0;
 
     for (int32_t i = 0; i < state->files.count; i++)
-        if (!has_expired(state->files.items[i].newest_ms, ages))
+        if (has_expired(state->files.items[i].newest_ms, ages))
+            removals_add_file(removals, &state->files.items[i]);
+        else
             files[count++] = state->files.items[i];
 
     state->files.items = files;
@@ -186,7 +254,7 @@ static void thin_snapshots(struct table_state *state)
     struct table_state_snapshot *all = state->snapshots.items;
     int32_t least = 1;
 
-    for (int32_t i = 2; i < state->snapshots.count - 1; i++)
+    for (int32_t i = 2; i < state->snapshots.count - SNAPSHOTS_LISTED_MAX; i++)
         if (all[i + 1].time_ms - all[i - 1].time_ms < all[least + 1].time_ms - all[least - 1].time_ms)
             least = i;
 
@@ -194,21 +262,42 @@ static void thin_snapshots(struct table_state *state)
     memmove(&all[least], &all[least + 1], (size_t)(state->snapshots.count - least) * sizeof *all);
 }
 
-void upkeep_add_snapshot(struct table_state *state, struct arena *arena, enum table_operation operation)
+void upkeep_add_snapshot(struct table_state *state, struct arena *arena, enum table_operation operation,
+                         const struct removals *removals)
 {
     struct table_totals totals = state_totals(state);
     int32_t count = state->snapshots.count;
-    const struct table_state_snapshot snapshot = {.sequence = state->sequence,
-                                                  .id = state->nonce,
-                                                  .parent_id =
-                                                      count ? state->snapshots.items[count - 1].id : 0,
-                                                  .time_ms = state->time_ms,
-                                                  .operation = (int8_t)operation,
-                                                  .rows = totals.rows,
-                                                  .files = totals.files,
-                                                  .bytes = totals.bytes};
+    struct table_state_snapshot snapshot = {.sequence = state->sequence,
+                                            .id = state->nonce,
+                                            .parent_id = count ? state->snapshots.items[count - 1].id : 0,
+                                            .time_ms = state->time_ms,
+                                            .operation = (int8_t)operation,
+                                            .rows = totals.rows,
+                                            .files = totals.files,
+                                            .bytes = totals.bytes,
+                                            .delete_files = totals.delete_files,
+                                            .deleted_rows = totals.deleted_rows,
+                                            .removed_files = (int64_t)removals->files.count};
+
+    for (size_t i = 0; i < removals->files.count; i++)
+        snapshot.removed_rows += removals->files.items[i].rows;
+    for (int32_t i = 0; i < state->files.count; i++) {
+        bool is_added = state->files.items[i].sequence == state->sequence;
+        snapshot.added_files += is_added;
+        snapshot.added_rows += is_added ? state->files.items[i].rows : 0;
+    }
 
     *state_add(arena, &state->snapshots) = snapshot;
     if (state->snapshots.count > SNAPSHOTS_MAX)
         thin_snapshots(state);
+}
+
+int32_t upkeep_first_listed_snapshot(const struct table_state *state)
+{
+    const struct table_state_snapshot *all = state->snapshots.items;
+    int32_t first = max_of(state->snapshots.count - 1, 0);
+    while (first > 0 && state->snapshots.count - first < SNAPSHOTS_LISTED_MAX &&
+           all[first].parent_id == all[first - 1].id)
+        first--;
+    return first;
 }
