@@ -15,6 +15,7 @@
 #define BROKER_METADATA_TABLES_H
 
 #include "broker/base/metadata/image.h"
+#include "common/table_mode.h"
 
 #define TABLE_ENABLE "iceberg.enable"
 #define TABLE_ENVELOPE "iceberg.envelope"
@@ -29,29 +30,6 @@ enum { TABLES_MAX = 10000, TABLE_RECORD_TEXT = 640, TABLE_RETENTION_MS_MIN = 360
 enum { TABLE_NOT_OWNED = -1 };
 
 enum table_role { TABLE_CURRENT = 'c', TABLE_INHERITED = 'i', TABLE_WAITING = 'w', TABLE_DROPPING = 'd' };
-
-/* These numbers are stored and sent. All but the first need CAIRN_JOURNAL, as release 1.2.0 misreads them. */
-enum table_mode {
-    TABLE_APPENDS,
-    TABLE_APPENDS_TYPED, /* It has decimals that are stored as integers, or its files are being converted. */
-    TABLE_UPSERTS,
-    TABLE_UPSERTS_DEBEZIUM,
-    TABLE_MODES,
-};
-
-/* What the values of TABLE_UPSERT and TABLE_ENVELOPE ask for. An envelope implies upserts. */
-static inline enum table_mode table_mode_of(struct str upsert, struct str envelope)
-{
-    if (str_is_any_case(envelope, "debezium"))
-        return TABLE_UPSERTS_DEBEZIUM;
-    return str_is_any_case(upsert, "true") ? TABLE_UPSERTS : TABLE_APPENDS;
-}
-
-/* A table that has rows goes on only in a mode that is alike. */
-static inline bool table_modes_are_alike(int first, int second)
-{
-    return first == second || (first < TABLE_UPSERTS && second < TABLE_UPSERTS);
-}
 
 struct table_commit { /* All zero: there has been none. */
     int64_t sequence, nonce;

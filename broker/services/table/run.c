@@ -6,7 +6,6 @@
 #include "broker/base/metadata/store_holds.h"
 #include "broker/core/quorum/channel.h"
 #include "broker/core/replica/replicas.h"
-#include "broker/core/replica/wall_clock.h"
 #include "common/backoff.h"
 #include "common/bugs.h"
 #include "common/job_lanes.h"
@@ -28,11 +27,6 @@ static int64_t now_of(const struct table_run *run)
 static struct table_run *run_of(struct job *job)
 {
     return container_of(job, struct table_run, job);
-}
-
-static struct str topic_of(const struct table_run *run)
-{
-    return table_name_of(run->tables->view->image, &run->access.record);
 }
 
 /* ---- the end ---- */
@@ -96,7 +90,7 @@ static void note_trouble(struct table_run *run, struct table_trouble *trouble, c
                   run->is_upkeep || run->access.record.role == TABLE_DROPPING
                       ? "cannot merge or delete the files of a table; retrying"
                       : "cannot write a table; retrying",
-                  "topic=%.*s error=\"%s\"", STR_ARG(topic_of(run)), trouble->why);
+                  "topic=%.*s error=\"%s\"", STR_ARG(run_topic(run)), trouble->why);
 }
 
 /* The next run begins with the store, so it fetches nothing while that is down. */
@@ -161,34 +155,6 @@ static void keep_loaded(struct table_run *run)
 
 /* ---- a commit ---- */
 
-/* The other half of the lag is the time for rewriting the files. That removes no row that readers see. */
-static int64_t erased_before_ms(const struct table_run *run)
-{
-    const struct settings *settings = &run->tables->view->settings;
-    int64_t lag_ms = topic_setting_int(settings, topic_of(run), "max.compaction.lag.ms");
-    bool has_deadline =
-        lag_ms < INT64_MAX && topic_setting_has(settings, topic_of(run), "cleanup.policy", "compact");
-    return has_deadline ? replicas_stamp(run->tables->replicas) - lag_ms / 2 : INT64_MIN;
-}
-
-/* With outdated metadata or no agreed time, nothing expires. */
-static struct table_ages ages_of(const struct table_run *run)
-{
-    const struct tables *tables = run->tables;
-    int64_t retention_ms = topic_setting_int(&tables->view->settings, topic_of(run), TABLE_RETENTION);
-    int64_t snapshot_ms = topic_setting_int(&tables->view->settings, topic_of(run), TABLE_SNAPSHOT_RETENTION);
-    bool has_upserts = run->loaded && state_has_upserts(run->loaded->state);
-    struct table_ages ages = {has_upserts ? -1 : retention_ms, INT64_MIN, INT64_MIN, erased_before_ms(run)};
-    if (!replicas_are_informed(tables->replicas) ||
-        !image_visible_topic(tables->view->image, run->access.record.topic_id))
-        return ages;
-
-    if (retention_ms >= 0)
-        ages.files_before_ms = wall_clock_for_retention(tables->replicas, retention_ms) - retention_ms;
-    ages.snapshots_before_ms = wall_clock_for_retention(tables->replicas, snapshot_ms) - snapshot_ms;
-    return ages;
-}
-
 static struct str location_of(const struct table_run *run, struct arena *arena)
 {
     struct buf url = {0};
@@ -210,7 +176,7 @@ static void begin_commit(struct table_run *run)
 
     commit_free(commit);
     *commit =
-        (struct next_commit){.access = &run->access, .limits = run->tables->limits, .ages = ages_of(run)};
+        (struct next_commit){.access = &run->access, .limits = run->tables->limits, .ages = run_ages(run)};
     if (strncmp(run->access.store->url, "file:", strlen("file:")) != 0)
         commit->limits.skipped_size = REMOTE_SKIPPED_SIZE;
 
@@ -235,7 +201,7 @@ static void log_new_gaps(const struct table_run *run, const struct table_state *
         if (i >= state->gaps.count - count)
             log_event(&run->tables->runtime->logger, LOG_WARN, "table",
                       "a table differs from its topic in a range of offsets",
-                      "topic=%.*s partition=%d first=%lld last=%lld reason=%s", STR_ARG(topic_of(run)),
+                      "topic=%.*s partition=%d first=%lld last=%lld reason=%s", STR_ARG(run_topic(run)),
                       gap->partition, (long long)gap->first_offset, (long long)gap->end_offset - 1,
                       gap_reason_name(gap->reason));
     }
@@ -400,34 +366,6 @@ void run_on_fetched(struct table_run *run)
     run_submit(run, write_objects, on_written);
 }
 
-/* A table without files takes the mode of its topic's configs. false: it has another, and the run has failed.
- */
-static bool choose_mode(struct table_run *run)
-{
-    const struct settings *settings = &run->tables->view->settings;
-    struct table_state *state = &run->commit.state;
-    char upsert[NUMBER_TEXT], envelope[NUMBER_TEXT];
-    enum table_mode wanted =
-        table_mode_of(str_of(topic_setting(settings, topic_of(run), TABLE_UPSERT, upsert)),
-                      str_of(topic_setting(settings, topic_of(run), TABLE_ENVELOPE, envelope)));
-    if (table_modes_are_alike(state->mode, wanted))
-        return true;
-
-    if (state_totals(state).files == 0) {
-        state->mode = (int8_t)wanted;
-        state->key_parts.count = 0;
-        return true;
-    }
-
-    buf_printf(&run->access.why,
-               "the table has rows that were written with another " TABLE_UPSERT " or " TABLE_ENVELOPE
-               ". Set them back, or set " TABLE_ENABLE
-               "=false, run `cairn table drop %.*s`, and set it to true again",
-               STR_ARG(topic_of(run)));
-    fail(run);
-    return false;
-}
-
 static void begin_fetch(struct table_run *run)
 {
     const struct image *image = run->tables->view->image;
@@ -442,8 +380,10 @@ static void begin_fetch(struct table_run *run)
     }
 
     begin_commit(run);
-    if (!choose_mode(run))
+    if (!run_choose_mode(run)) {
+        fail(run);
         return;
+    }
 
     run_positions_begin(run, topic ? topic->partition_count : 1);
     run->step = RUN_FETCHING;
@@ -452,7 +392,7 @@ static void begin_fetch(struct table_run *run)
         .state = &run->commit.state,
         .arena = &run->commit.arena,
         .decoding = {.columns = run->loaded ? columns_clone(run->loaded->columns) : columns_new(),
-                     .topic = arena_str(&run->commit.arena, topic_of(run)),
+                     .topic = arena_str(&run->commit.arena, run_topic(run)),
                      .mode = (enum table_mode)run->commit.state.mode,
                      .is_typed = image_feature(image, CAIRN_FEATURE) >= CAIRN_JOURNAL},
         .limits = run->tables->limits,
@@ -502,7 +442,7 @@ static void begin_sweep(struct table_run *run)
 {
     struct written_table *table = run->table;
     int64_t pause_ms =
-        topic_setting_int(&run->tables->view->settings, topic_of(run), TABLE_SNAPSHOT_RETENTION);
+        topic_setting_int(&run->tables->view->settings, run_topic(run), TABLE_SNAPSHOT_RETENTION);
     pause_ms = min_of(pause_ms, SWEEP_MS_MAX);
 
     run->floor = floor_of(run);

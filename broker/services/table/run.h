@@ -89,6 +89,13 @@ bool run_ends_if_abandoned(struct table_run *run);
 bool run_ends_after_job(struct table_run *run);
 bool run_ends_without_claim(struct table_run *run);
 
+/* ---- run_configs.c ---- */
+
+struct str run_topic(const struct table_run *run); /* Its present name. */
+struct table_ages run_ages(const struct table_run *run);
+/* A table without files takes the mode of the configs. false: it has another, and `access.why` says so. */
+bool run_choose_mode(struct table_run *run);
+
 /* ---- run_drop.c ---- */
 
 void run_drop(struct table_run *run);

@@ -15,8 +15,10 @@ from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, Node, wait_for
 from support.feature_levels import UNSUPPORTED_VERSION, levels
 from support.mirror_tools import Mirror
 from support.power_failure import flushing
+from support.registry_tools import RegistryNode
 from support.restoring import lose, offsets_of, restore, wait_for_cut
 from support.schemas import call
+from support.tables import table_settings, wait_for_rows
 from support.tiered_tools import EARLIEST, TieredCluster, wait_claims
 from support.tls import Certificates
 
@@ -85,6 +87,43 @@ def test_a_tiered_topic_goes_on_through_a_rolling_upgrade(clusters):
     cluster.configure("t", retention_ms=1, local_retention_ms=1)
     wait_for(lambda: cluster.offset("t", EARLIEST) == len(written), "retention")
     wait_for(lambda: not released_objects & set(cluster.objects("t")), "the release's objects to be deleted")
+
+
+class ReleasedRegistryNode(RegistryNode, ReleasedNode):
+    pass
+
+
+class ReleasedRegistryCluster(ReleasedCluster):
+    node_class = ReleasedRegistryNode
+
+
+@pytest.mark.parametrize("cluster_class", [ReleasedRegistryCluster])
+def test_a_table_goes_on_through_a_rolling_upgrade(clusters, tmp_path):
+    if "table" not in subprocess.run([OTHER, "help"], capture_output=True, text=True, check=False).stdout.split():
+        pytest.skip("OTHER has no tables")
+
+    cluster, rows = clusters(**table_settings(tmp_path)), 0
+    cluster.create("t", iceberg_enable="true")
+
+    def append(precision, scale):
+        nonlocal rows
+        amount = {"type": "bytes", "logicalType": "decimal", "precision": precision, "scale": scale}
+        (tmp_path / "t.avsc").write_text(json.dumps({"type": "record", "name": "R", "fields": [{"name": "amount", "type": amount}]}))
+        wait_for(lambda: cluster.run("schema", "register", "t-value", tmp_path / "t.avsc").returncode == 0, "the registry")
+        cluster.cairn("produce", "t", "--value-subject", "t-value", text='{"amount": 1.25}\n')
+        rows += 1
+        return [(column["name"], column["type"]) for column in wait_for_rows(cluster, "t", rows)["columns"][9:]]
+
+    writer = cluster.leader("t")
+    others = [(node, CAIRN) for node in cluster.nodes.values() if node is not writer]
+    for node, binary in (writer, CAIRN), (writer, OTHER), *others, (writer, CAIRN):
+        assert append(10, 2) == [("amount", "decimal(10, 2)")]
+        cluster.replace_binary(node, binary, "t")
+        cluster.run("kafka-leader-election", "--election-type", "preferred", "--topic", "t", "--partition", 0)
+
+    wait_for(lambda: cluster.level() == 9, "the new level")
+    assert append(12, 3) == [("amount", "decimal(12, 3)")]
+    cluster.wait_healthy()
 
 
 def stopped_release(clusters, nodes):

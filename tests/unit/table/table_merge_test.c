@@ -178,5 +178,7 @@ Test(table_merge, each_row_is_there_once_until_it_expires)
         table_upkeep(NULL);
     }
     cr_assert_eq(state_totals(world->loaded->state).files, 0);
+
+    /* The last snapshot has a state, metadata, a list, and a manifest that names the dropped files. */
     cr_assert_leq(world->objects.count, 6);
 }

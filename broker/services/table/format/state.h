@@ -11,8 +11,8 @@
 #ifndef BROKER_TABLE_FORMAT_STATE_H
 #define BROKER_TABLE_FORMAT_STATE_H
 
-#include "broker/base/metadata/tables.h"
 #include "common/buf.h"
+#include "common/table_mode.h"
 #include "common/vec.h"
 #include "messages.h"
 
