@@ -4,6 +4,8 @@ from jvm import NEW, Jvms
 from programs import Java, Process
 from referee import KafkaCluster
 from support.cluster import PATIENT, Cluster
+from support.registry_tools import RegistryCluster
+from support.table_readers import QUICK_TABLES
 from transcript import RECORD, Transcript
 
 
@@ -61,6 +63,15 @@ def tools(request):
 def shared(tools):
     """One cluster for many small checks, which choose names of their own."""
     cluster = (KafkaCluster if RECORD else Cluster)(**PATIENT).start()
+    yield cluster
+    cluster.end(False)
+
+
+@pytest.fixture(scope="module")
+def table_node(tmp_path_factory):
+    """One node for table_topics.py, whose registry takes any change of a schema."""
+    cluster = RegistryCluster(1, **PATIENT, **QUICK_TABLES, iceberg_url=tmp_path_factory.mktemp("tables").as_uri()).start()
+    cluster.registry.wait_ready().ok("PUT", "/config", {"compatibility": "NONE"})
     yield cluster
     cluster.end(False)
 

@@ -100,10 +100,10 @@ class Format:
         self.columns[field.id] = field.name
 
     def retype(self, record, field, depth):
-        """A type that does not fit gets a column with a suffix."""
+        """The newest type gets the name, and the earlier column a suffix."""
         if field.type.kind != "boolean" and self.columns[field.id] == field.name:
             new = self.new_field(depth + 1, "boolean", field.name)
-            self.columns[new.id] += "_2"
+            self.columns[field.id] += "_2"
             record.fields[record.fields.index(field)] = new
 
     def change_fields(self, record, depth):

@@ -1,6 +1,5 @@
 """Readers of Iceberg tables get what the formats' own libraries decode, and no record breaks their queries."""
 import decimal
-import io
 import json
 import math
 import os
@@ -8,94 +7,22 @@ import random
 
 import pytest
 
-from support.clients import Writer
-from support.cluster import PATIENT
-from support.registry_tools import RegistryCluster
-from support.table_readers import IS_LONG, QUICK_TABLES, Map, Table, instant
-from table_schemas import Avro, JsonSchema, Protobuf, fastavro
+from support.table_readers import IS_LONG, Map, instant
+from table_schemas import Avro, JsonSchema, Protobuf
+from table_topics import TIME_MS, Containing, Topic, UpsertTopic, avro, decimal_type, framed, record
 
 FIRST_SEED = int(os.environ.get("SEED", "0"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + (8 if IS_LONG else 3))
-TIME_MS = 1_700_000_000_000
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    cluster = RegistryCluster(1, **PATIENT, **QUICK_TABLES, iceberg_url=tmp_path_factory.mktemp("tables").as_uri()).start()
-    cluster.registry.wait_ready().ok("PUT", "/config", {"compatibility": "NONE"})
-    yield cluster
-    cluster.end(False)
-
-
-class Topic:
-    """A topic with one partition and a table. `rows` has what the table must have."""
-
-    def __init__(self, cluster, name):
-        cluster.create(name, iceberg_enable="true", message_timestamp_after_max_ms=2**63 - 1)
-        self.cluster, self.name, self.rows = cluster, name, []
-        self.writer, self.table = Writer(cluster, name), Table(cluster, name)
-
-    def register(self, schema, schema_type="AVRO"):
-        return self.cluster.registry.register(self.name + "-value", schema, schema_type)
-
-    def write(self, value, columns, **how):
-        self.writer.write(value, **{"timestamp": TIME_MS, **how})
-        row = {"_kafka_partition": 0, "_offset": len(self.rows), "_timestamp": instant(TIME_MS * 1000), "_headers": [], **columns}
-        self.rows.append({name: value for name, value in row.items() if value is not None})
-
-    def write_framed(self, schema_id, payload, columns):
-        self.write(framed(schema_id, payload), {"_schema_id": schema_id, **columns})
-
-    def write_bad(self, schema_id, payload, error):
-        self.write_framed(schema_id, payload, {"_raw": framed(schema_id, payload), "_error": Containing(error)})
-
-    def write_avro(self, schema, value, columns):
-        self.write_framed(self.register(schema), avro(schema, value), columns)
-
-    def commit(self):
-        self.writer.finish()
-        self.table.wait_for_rows(len(self.rows))
-        return self
-
-    def check(self, reader):
-        reader.check(self.table, self.rows)
-
-
-class Containing(str):
-    """It is equal to each text that contains it."""
-
-    __hash__ = None
-
-    def __eq__(self, other):
-        text = other.decode() if isinstance(other, bytes) else other
-        return isinstance(text, str) and str(self) in text
-
-    def encode(self):
-        return self
-
-
-def framed(schema_id, payload):
-    return b"\0" + schema_id.to_bytes(4, "big") + payload
-
-
-def avro(schema, value):
-    out = io.BytesIO()
-    fastavro.schemaless_writer(out, schema, value)
-    return out.getvalue()
-
-
-def record(name="Row", /, **fields):
-    return {"type": "record", "name": name, "fields": [{"name": field, "type": kind} for field, kind in fields.items()]}
 
 
 # ---- random schemas ----
 
 @pytest.fixture(scope="module", params=[(kind, seed) for kind in (Avro, Protobuf, JsonSchema) for seed in SEEDS],
                 ids=lambda param: f"{param[0].TYPE}-{param[1]}")
-def evolved(request, node):
+def evolved(request, table_node):
     """Five versions follow each other, and then their records alternate."""
     kind, seed = request.param
-    form, topic = kind(random.Random(seed)), Topic(node, f"random-{kind.TYPE}-{seed}")
+    form, topic = kind(random.Random(seed)), Topic(table_node, f"random-{kind.TYPE}-{seed}")
     versions = [form.first()]
     for _ in range(4):
         versions.append(form.evolved(versions[-1]))
@@ -116,13 +43,13 @@ def test_rows_match_the_decoding_of_the_formats_own_library(evolved, table_reade
 # ---- filters ----
 
 @pytest.fixture(scope="module")
-def widened(node):
+def widened(table_node):
     """Each file has a range of its own, so a wrong bound loses rows. The first three files have narrow columns."""
-    topic = Topic(node, "widened")
+    topic = Topic(table_node, "widened")
     for file in range(-2, 4):
         is_wide = file > 0
         whole, fraction = ("long", "double") if is_wide else ("int", "float")
-        money = {"type": "bytes", "logicalType": "decimal", "precision": 25 if is_wide else 6, "scale": 2}
+        money = decimal_type(25 if is_wide else 6, 2)
         schema = record(whole=whole, fraction=["null", fraction], money=money, inner=record("Inner", whole=whole))
         schema["fields"][0].update({"name": "amount", "aliases": ["whole"]} if is_wide else {})
 
@@ -164,6 +91,68 @@ def test_filter_on_the_timestamp_loses_no_row(widened, table_reader):
     table_reader.check(widened.table, widened.rows[7:], "_timestamp >= " + literal)
 
 
+# ---- changed types ----
+
+def largest(precision, scale):
+    return decimal.Decimal(f"{10**precision - 1}e-{scale}")
+
+
+# The precision and the scale of each version. Parquet has another type for up to 9, up to 18 and up to 38 digits.
+DECIMALS = {"9": [(9, 2)], "18": [(18, 2)], "38": [(38, 2)], "widened": [(9, 2), (18, 2), (38, 2)],
+            "rescaled": [(9, 2), (12, 3), (38, 10)]}
+
+
+@pytest.fixture(scope="module", ids="-".join, params=[
+    *((name, "appends") for name in DECIMALS), ("widened", "upserts"), ("rescaled", "upserts")])
+def decimals(request, table_node):
+    """Each version has a file of large, one of negative and one of small values. The first version comes again at the end."""
+    name, mode = request.param
+    topic = (Topic if mode == "appends" else UpsertTopic)(table_node, f"decimals-{name}-{mode}")
+
+    for version, (precision, scale) in enumerate([*DECIMALS[name], DECIMALS[name][0]]):
+        schema = record(money=decimal_type(precision, scale), many={"type": "array", "items": decimal_type(precision, scale)})
+        most, least = largest(precision, scale), largest(1, scale)
+
+        for file, values in enumerate([[most, 300], [most.copy_negate(), decimal.Decimal("-1.25")], [0, least, least.copy_negate()]]):
+            for index, money in enumerate(map(decimal.Decimal, values)):
+                value = {"money": money, "many": [money, least]}
+                if mode == "appends":
+                    topic.write_avro(schema, value, value)
+                else:
+                    topic.put(b"replaced" if (file, index) == (2, 0) else b"%d %d %d" % (version, file, index), schema, value)
+            topic.commit()
+
+    [kind] = [field["type"] for field in topic.table.fields() if field["name"].startswith("money")]
+    assert kind.replace(" ", "") == "decimal(%d,%d)" % DECIMALS[name][-1]
+    return topic, DECIMALS[name][-1][1]
+
+
+def test_decimals_keep_their_values_in_one_column(decimals, table_reader):
+    """PyIceberg takes only literals with the column's scale."""
+    topic, scale = decimals
+    topic.check_queries(table_reader, {f"money > {300.5:.{scale}f}": ("money", lambda money: money > 300.5),
+                                       f"money < {-1:.{scale}f}": ("money", lambda money: money < -1),
+                                       f"money = {-1.25:.{scale}f}": ("money", lambda money: money == -1.25)})
+
+
+@pytest.fixture(scope="module")
+def swapped(table_node):
+    """The numbers are first in `code`, then in `code_2`, and at last in `code` again. The texts have the other name."""
+    topic = Topic(table_node, "swapped")
+    for file, kind in enumerate(["long", "string", "long"]):
+        schema = record(code=kind, **{f"file{file}": "int"})
+        for number in range(3 * file, 3 * file + 3):
+            code = number if kind == "long" else f"c{number}"
+            topic.write_avro(schema, {"code": code, f"file{file}": 1}, {"code" if kind == "long" else "code_2": code, f"file{file}": 1})
+        topic.commit()
+    return topic
+
+
+def test_columns_that_swap_their_names_keep_their_values(swapped, table_reader):
+    swapped.check_queries(table_reader, {"code < 2": ("code", lambda code: code < 2), "code >= 2": ("code", lambda code: code >= 2),
+                                         "code IS NOT NULL": ("code", lambda _: True), "code_2 = 'c4'": ("code_2", lambda code: code == "c4")})
+
+
 # ---- bad records ----
 
 def write_bad_text(topic):
@@ -180,7 +169,7 @@ def write_bad_text(topic):
     topic.write_framed(schema_id, b"\2a\2\2k\2\0", {"text": "a", "counts": Map(k=1)})
     topic.write_bad(schema_id, b"\2\xff\0", "UTF-8")
     topic.write_bad(schema_id, b"\2a\2\2\xff\2\0", "UTF-8")
-    topic.write_bad(schema_id, b"\2a\4\2k\2\2k\4\0", "key twice")
+    topic.write_bad(schema_id, b"\2a\4\2k\2\2k\4\0", "key twice", text="a")
 
     schema_id = topic.register('syntax = "proto2"; message M { optional string text = 1; }', "PROTOBUF")
     topic.write_bad(schema_id, b"\0\x0a\1\xff", "UTF-8")
@@ -262,7 +251,7 @@ def write_cut_values(topic):
     topic.write_bad(schema_id, payload + b"\0", "")
     topic.write_bad(2**31 - 1, payload, "2147483647")
 
-    money = record(money={"type": "bytes", "logicalType": "decimal", "precision": 2, "scale": 0})
+    money = record(money=decimal_type(2, 0))
     topic.write_bad(topic.register(money), b"\2\x64", "digits")
     schema_id = topic.register({"properties": {"count": {"type": "integer"}}}, "JSON")
     for text in b'{"count": 1', b'{"count": "1"}', b'{"count": 1.5}', b'{"count": 9223372036854775808}', b"[1]":
@@ -319,8 +308,8 @@ def write_nothing(_topic):
 @pytest.fixture(scope="module", ids=lambda write: write.__name__.removeprefix("write_"), params=[
     write_bad_text, write_clashing_names, write_empty_records, write_far_times, write_cut_values, write_repeated_fields,
     write_deep_values, write_wide_values, write_nothing])
-def unusual(request, node):
-    topic = Topic(node, request.param.__name__)
+def unusual(request, table_node):
+    topic = Topic(table_node, request.param.__name__)
     request.param(topic)
     return topic.commit()
 

@@ -119,7 +119,8 @@ class Table:
 
     def row_count(self):
         snapshots = self.snapshots()
-        return int(snapshots[-1]["summary"]["total-records"]) if snapshots else 0
+        summary = snapshots[-1]["summary"] if snapshots else {}
+        return int(summary.get("total-records", 0)) - int(summary.get("total-position-deletes", 0))
 
     def fields(self):
         return self.load()["metadata"]["schemas"][-1]["fields"]
@@ -158,8 +159,15 @@ class Reader:
         assert line, f"{self.name} has ended: {self.log.read_text()[-3000:]}"
         return decode(*json.loads(line))
 
-    def query(self, table, condition):
-        return self.ask({"catalog": table.catalog, "table": table.name, "filter": condition, "s3": table.s3, "azure": table.azure})
+    def query(self, table, condition, columns="*"):
+        return self.ask({"catalog": table.catalog, "table": table.name, "filter": condition, "columns": columns,
+                         "s3": table.s3, "azure": table.azure})
+
+    def count(self, table):
+        """By the reader's own way to count, which may look only at the metadata."""
+        [row] = self.query(table, None, "count(*)")
+        [count] = row.values()
+        return count
 
     def rows(self, table, condition=None):
         """In the order of partitions and offsets. `condition` is as simple as "amount > 5"."""
@@ -209,10 +217,10 @@ class Spark(Reader):
                 *(f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in OPENED),
                 "-Dio.netty.tryReflectionSetAccessible=true", "-cp", f"{INSTALLED}/spark/*", SOURCES / "SparkReader.java"]
 
-    def query(self, table, condition):
+    def query(self, table, condition, columns="*"):
         return self.ask(["SET spark.sql.catalog.cairn=org.apache.iceberg.spark.SparkCatalog", "SET spark.sql.catalog.cairn.type=rest",
                          "SET spark.sql.catalog.cairn.uri=" + table.catalog,
-                         f"SELECT * FROM cairn.topics.`{table.name}` WHERE {condition or 'true'}"])
+                         f"SELECT {columns} FROM cairn.topics.`{table.name}` WHERE {condition or 'true'}"])
 
     def paste(self, lines):
         """The line that reads by path is Scala and Python alike, so its call is made from Java."""
@@ -222,14 +230,14 @@ class Spark(Reader):
 
 
 class ClickHouse(Reader):
-    def query(self, table, condition):
+    def query(self, table, condition, columns="*"):
         """It takes the newest metadata file, which is written after the commit."""
         def newest_file():
             url = table.load()["metadata-location"]
             return table.has_object(url) and url
 
         location = wait_for(newest_file, "the metadata file").rpartition("/metadata/")[0]
-        return self.ask({"location": location, "filter": condition, "s3": table.s3, "azure": table.azure})
+        return self.ask({"location": location, "filter": condition, "columns": columns, "s3": table.s3, "azure": table.azure})
 
     def view(self, table, rows):
         kind = {"type": "struct", "fields": table.fields()}

@@ -58,4 +58,4 @@ def published_rows(table):
     """What a reader without the catalog would find."""
     metadata = json.loads(max((path_of(table["location"]) / "metadata").glob("*.metadata.json")).read_text())
     current, = (snapshot for snapshot in metadata["snapshots"] if snapshot["snapshot-id"] == metadata["current-snapshot-id"])
-    return int(current["summary"]["total-records"])
+    return int(current["summary"]["total-records"]) - int(current["summary"].get("total-position-deletes", 0))

@@ -54,6 +54,10 @@ def where(request):
     return f" WHERE {request['filter']}" if request["filter"] else ""
 
 
+def is_count(request):
+    return request["columns"] == "count(*)"
+
+
 # ---- DuckDB ----
 
 def connect_duckdb():
@@ -74,7 +78,8 @@ def read_duckdb(request):
             connection.execute(f"CREATE SECRET (TYPE s3, KEY_ID '{s3['key']}', SECRET '{s3['secret']}', REGION '{s3['region']}', "
                                f"ENDPOINT '{s3['address']}', URL_STYLE 'path', USE_SSL false)")
         connection.execute(f"ATTACH '' AS cairn (TYPE iceberg, ENDPOINT '{request['catalog']}', AUTHORIZATION_TYPE 'none')")
-        return encode_rows(connection.execute(f'SELECT * FROM cairn.topics."{request["table"]}"{where(request)}').to_arrow_table())
+        query = f'SELECT {request["columns"]} FROM cairn.topics."{request["table"]}"{where(request)}'
+        return encode_rows(connection.execute(query).to_arrow_table())
 
 
 # ---- PyIceberg and Polars ----
@@ -94,7 +99,8 @@ def load_table(request):
 
 def read_pyiceberg(request):
     if "lines" not in request:
-        return encode_rows(load_table(request).scan(row_filter=request["filter"] or "true").to_arrow())
+        scan = load_table(request).scan(row_filter=request["filter"] or "true")
+        return encode_rows(pa.table({"count": [scan.count()]}) if is_count(request) else scan.to_arrow())
 
     printed = []
     exec(request["lines"], {"print": printed.append})
@@ -107,6 +113,8 @@ def read_polars(request):
     frame = polars.scan_iceberg(load_table(request), storage_options=store_properties(request) or None)
     if request["filter"]:
         frame = frame.filter(polars.sql_expr(request["filter"]))
+    if is_count(request):
+        frame = frame.select(polars.len())
     return encode_rows(frame.collect().to_arrow())
 
 
@@ -126,7 +134,7 @@ def read_clickhouse(request):
     """It has one type for text and bytes, so all of it comes as bytes."""
     import chdb
 
-    query = f"SELECT * FROM {clickhouse_source(request)}{where(request)} SETTINGS output_format_arrow_string_as_string = 0"
+    query = f"SELECT {request['columns']} FROM {clickhouse_source(request)}{where(request)} SETTINGS output_format_arrow_string_as_string = 0"
     return encode_rows(pa.ipc.open_file(chdb.query(query, "Arrow").bytes()).read_all())
 
 

@@ -1,8 +1,9 @@
 /*
  * deletes.h - Iceberg's position delete files: the rows of one data file that no longer count.
  *
- * WHY. PyIceberg refuses equality deletes, and deletion vectors need format version 3. Each file names only
- * one data file, so that a table's count of deleted rows stays exact when that one is rewritten. PURE.
+ * WHY. PyIceberg and Polars refuse equality deletes, and deletion vectors need format version 3. All five
+ * readers would take a file that names several data files. But each names only one, so that it goes when that
+ * one is rewritten, and a table's count of deleted rows stays exact. PURE.
  */
 #ifndef BROKER_TABLE_FORMAT_DELETES_H
 #define BROKER_TABLE_FORMAT_DELETES_H
