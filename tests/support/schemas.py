@@ -30,7 +30,8 @@ def versions(text):
 
 def parse_field(line):
     line, _, default = line.partition(" = ")
-    name, kind, *rest = line.split()
+    default, tag, _ = default.partition(" tag ")
+    name, kind, *rest = (line + tag).split()
     kind = kind if kind == "{}?" else kind.partition("?")[0]
     empty = {"string": "", "records": b"", "bytes": b"", "uuid": bytes(16), "{}": {}}.get(kind, [] if kind.startswith("[]") else 0)
     words = {"": empty, "null": None, "true": True, "false": False}
