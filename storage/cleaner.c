@@ -25,7 +25,7 @@ static enum err find_limit(struct plog *log, size_t from, int64_t stable_offset,
     return OK;
 }
 
-/* Has a record waited for longer than max.compaction.lag.ms? */
+/* Has a record waited for longer than max.compaction.lag.ms? One without a timestamp may have. */
 static enum err is_overdue(struct plog *log, size_t from, int64_t limit, int64_t wall_ms, bool *overdue)
 {
     int64_t lag = log->config.max_compaction_lag_ms;
@@ -35,7 +35,7 @@ static enum err is_overdue(struct plog *log, size_t from, int64_t limit, int64_t
         enum err err = segment_load_dates(segment, log->config.index_interval_bytes);
         if (err)
             return err;
-        *overdue |= segment->first_timestamp > 0 && segment->first_timestamp < wall_ms - lag;
+        *overdue |= segment->size > 0 && segment->first_timestamp < wall_ms - lag;
     }
     return OK;
 }

@@ -26,9 +26,9 @@ def sized(data):
 
 
 @functools.lru_cache(maxsize=1000)
-def batch(records, producer=(-1, -1, -1), attributes=0):
+def batch(records, producer=(-1, -1, -1), attributes=0, timestamp=TIME):
     """`records` is a tuple of (key, value). Without any, the batch takes one offset."""
-    body = struct.pack(">hiqqqhii", attributes, max(0, len(records) - 1), TIME, TIME, *producer, len(records))
+    body = struct.pack(">hiqqqhii", attributes, max(0, len(records) - 1), timestamp, timestamp, *producer, len(records))
     for delta, (key, value) in enumerate(records):
         body += sized(b"\0\0" + uvarint(2 * delta) + sized(key) + sized(value) + b"\0")
     return struct.pack(">qiibI", 0, len(body) + 9, 0, 2, crc32c(body)) + body

@@ -248,7 +248,7 @@ static enum err find_need(const struct partition *partition, int64_t wall_ms, st
 
 /*
  * Only complete segments are compacted, and no later append may come to complete this one. While records with
- * old timestamps are arriving, it is closed no more often than the lag asks for.
+ * old timestamps or none are arriving, it is closed no more often than the lag asks for.
  */
 void compaction_roll_if_overdue(struct partition *partition, int64_t now_ms)
 {
@@ -259,8 +259,7 @@ void compaction_roll_if_overdue(struct partition *partition, int64_t now_ms)
         partition->dir->full)
         return;
 
-    bool is_overdue =
-        active->first_timestamp > 0 && active->first_timestamp < replicas_wall(partition->replicas) - lag_ms;
+    bool is_overdue = active->first_timestamp < replicas_wall(partition->replicas) - lag_ms;
     bool is_filling =
         active->begun_ms && now_ms - active->begun_ms < lag_ms && now_ms - log->last_append_ms < REGULAR_MS;
     if (is_overdue && !is_filling && !plog_is_truncating(log) && plog_prepare_roll(log) &&

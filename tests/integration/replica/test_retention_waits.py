@@ -6,6 +6,7 @@ import pathlib
 import time
 
 import pytest
+from support import clients, histories
 from support.backup_tools import produce, start_of
 from support.bad_disk import break_disk
 from support.cluster import wait_for
@@ -223,4 +224,16 @@ def test_a_quiet_topic_is_compacted_on_every_replica_after_a_restart(clusters, t
 
     assert files_have(cluster, b"old value") == [True] * nodes
     cluster.cairn("config", "set", "--all-brokers", "log.cleaner.max.compaction.lag.ms=100")
+    wait_for(lambda: not any(files_have(cluster, b"old value")), "the compaction")
+
+
+@pytest.mark.parametrize("timestamp", [-1, 0])
+def test_records_without_a_timestamp_are_compacted_within_the_lag(clusters, tmp_path, timestamp):
+    cluster = start(clusters, tmp_path)
+    cluster.create("t", cleanup_policy="compact", min_cleanable_dirty_ratio=1)
+    records = histories.batch(((b"k", b"old value"), (b"k", None)), timestamp=timestamp)
+    assert clients.produce(cluster.nodes[1], "t", records, 3) == 0
+
+    assert files_have(cluster, b"old value") == [True]
+    configure(cluster, "max.compaction.lag.ms=100")
     wait_for(lambda: not any(files_have(cluster, b"old value")), "the compaction")
