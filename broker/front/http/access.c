@@ -1,6 +1,7 @@
 /* access.c - whether the HTTP server requires a login, and what a principal may see; see access.h. */
 #include "broker/front/http/access.h"
 
+#include "broker/front/http/catalog_errors.h"
 #include "broker/front/http/origin.h"
 
 static bool has_logins(const struct admin *admin)
@@ -197,7 +198,13 @@ void access_fail(struct http_conn *conn, int status, const char *code, const cha
     }
 
     struct buf body = {0};
-    rest_put_error(&body, code, str_of(message));
+    if (str_is(conn->request.path, CATALOG_TOKENS_PATH))
+        catalog_put_oauth_error(&body, status, NULL, str_of(message));
+    else if (catalog_covers(conn->request.path))
+        catalog_put_error(&body, status, NULL, str_of(message));
+    else
+        rest_put_error(&body, code, str_of(message));
+
     buf_put_u8(&body, '\n');
     http_reply(conn, status, "application/json", &body);
 }

@@ -51,7 +51,7 @@ bool access_has_authentication(const struct admin *admin, enum http_listener htt
 bool access_requires_login(const struct admin *admin);
 bool access_is_filtered(const struct http_conn *conn); /* Do ACLs apply to its request? */
 bool access_may_describe(const struct http_conn *conn, enum acl_resource resource, struct str name);
-/* In the JSON of the connection's listener. */
+/* In the JSON of the connection's listener, or of the catalog if the request is for that. */
 void access_fail(struct http_conn *conn, int status, const char *code, const char *message);
 
 /* ---- access_listeners.c ---- */
@@ -101,8 +101,6 @@ bool guards_is_of_type(const struct http_request *request, const char *content_t
 void session_answer(struct http_conn *conn); /* /v1/session */
 
 /* ---- catalog_tokens.c ---- */
-
-#define CATALOG_TOKENS_PATH "/iceberg/v1/oauth/tokens"
 
 void catalog_tokens_answer(struct http_conn *conn); /* With admin.access=full. */
 

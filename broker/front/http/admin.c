@@ -4,6 +4,7 @@
 #include "broker/front/health/node_report.h"
 #include "broker/front/http/access.h"
 #include "broker/front/http/call_limits.h"
+#include "broker/front/http/catalog_errors.h"
 #include "broker/front/http/consoles.h"
 #include "broker/front/http/login.h"
 #include "broker/front/http/openapi.h"
@@ -178,18 +179,19 @@ static void answer(struct http_conn *conn, const struct session *session)
 {
     const struct admin *admin = conn->http->owner;
     const struct route *route = find_route(conn->request.path);
+    bool is_known = !route && rest_has_path(admin->routes, conn->request.path);
+
     if (route) {
         /* A probe must not fail because somebody else does not read. */
         if (is_plain_get(conn) && (route->audience == PROBES || !http_puts_off(conn)))
             route->answer(conn, &conn->request);
-    } else if (!rest_has_path(admin->routes, conn->request.path)) {
-        if (admin->full || is_plain_get(conn))
-            answer_unknown(conn);
-    } else if (!admin->full) {
+    } else if (!admin->full && (is_known || catalog_covers(conn->request.path))) {
         access_fail(conn, 403, "READ_ONLY",
                     "this node shows only its status; set admin.access=full for this path");
-    } else {
+    } else if (is_known) {
         rest_bridge_dispatch(conn, session);
+    } else if (admin->full || is_plain_get(conn)) {
+        answer_unknown(conn);
     }
 }
 

@@ -2,10 +2,13 @@
  * catalog_tokens.c - POST /iceberg/v1/oauth/tokens; see access.h.
  *
  * Iceberg's clients log in with OAuth's client credentials. The id and the secret are a user and a password
- * here, and the token is a session's.
+ * here, and the token is a session's. Only the password gets a later token, so that a stolen one ends.
  */
 #include "broker/front/http/access.h"
+#include "broker/front/http/catalog_errors.h"
 #include "broker/front/http/login.h"
+
+#define TOKEN_EXCHANGE "urn:ietf:params:oauth:grant-type:token-exchange"
 
 enum { FORM_SIZE_MAX = 8192 };
 
@@ -38,18 +41,36 @@ static struct str form_value(const struct http_conn *conn, const char *name, str
     return encoded.size >= 0 && rest_decode(arena, encoded, true, &value) ? value : STR_NULL;
 }
 
-/* A token is not exchanged for a later one, so that a session ends. The client then sends its password again.
- */
+static void reject_grant(struct http_conn *conn, const char *type, struct str message)
+{
+    struct buf body = {0};
+    catalog_put_oauth_error(&body, 400, type, message);
+    http_reply(conn, 400, "application/json", &body);
+}
+
+static bool has_basic_login(const struct http_conn *conn)
+{
+    const struct str header = conn->request.authorization, scheme = STR("Basic ");
+    return header.size > scheme.size && str_is_any_case((struct str){header.data, scheme.size}, scheme.data);
+}
+
 static void log_in(struct http_conn *conn)
 {
     struct arena arena = {0};
-    struct str user = form_value(conn, "client_id", &arena),
+    struct str grant = form_value(conn, "grant_type", &arena), user = form_value(conn, "client_id", &arena),
                password = form_value(conn, "client_secret", &arena);
+    bool has_secret = user.size >= 0 && password.size >= 0, is_exchange = str_is(grant, TOKEN_EXCHANGE);
 
-    if (!str_is(form_value(conn, "grant_type", &arena), "client_credentials"))
-        access_fail(conn, 400, "INVALID_REQUEST",
-                    "the body must be a form with grant_type=client_credentials");
-    else if (user.size >= 0 && password.size >= 0)
+    if (grant.size < 0)
+        reject_grant(conn, NULL, STR("the body must be a form with grant_type=client_credentials"));
+    else if (!is_exchange && !str_is(grant, "client_credentials"))
+        reject_grant(conn, "unsupported_grant_type", STR("use grant_type=client_credentials"));
+    else if (is_exchange && !session_is_token(form_value(conn, "subject_token", &arena)))
+        reject_grant(conn, NULL, STR("subject_token must be a token that this catalog has issued"));
+    else if (is_exchange && !has_secret && !has_basic_login(conn))
+        reject_grant(conn, "invalid_grant",
+                     STR("a token cannot renew itself; send the client's id and secret"));
+    else if (has_secret)
         login_by_password(conn, user, password, on_logged_in);
     else
         login_by_request(conn, on_logged_in);

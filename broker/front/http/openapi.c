@@ -1,6 +1,7 @@
 /* openapi.c - merges the embedded fragments; see openapi.h. */
 #include "broker/front/http/openapi.h"
 
+#include "broker/front/http/catalog_errors.h"
 #include "common/version.h"
 
 #include <jansson.h>
@@ -20,7 +21,15 @@ __asm__(".pushsection .rodata\n"
         ".popsection\n");
 extern const char openapi_fragments[];
 
-static void add_error_statuses(json_t *operation)
+/* NULL: the path has the errors of this API. */
+static const char *catalog_response_of(struct str path)
+{
+    if (str_is(path, CATALOG_TOKENS_PATH))
+        return "OAuthError";
+    return catalog_covers(path) ? "CatalogError" : NULL;
+}
+
+static void add_error_statuses(json_t *operation, const char *response)
 {
     static const struct {
         const char *status, *response;
@@ -31,7 +40,8 @@ static void add_error_statuses(json_t *operation)
     for (size_t i = 0; responses && i < countof(errors); i++)
         if (!json_object_get(responses, errors[i].status))
             json_object_set_new(responses, errors[i].status,
-                                json_pack("{ss+}", "$ref", "#/components/responses/", errors[i].response));
+                                json_pack("{ss+}", "$ref", "#/components/responses/",
+                                          response ? response : errors[i].response));
 }
 
 /* No two fragments have a member of the same name. */
@@ -62,7 +72,8 @@ void openapi_print(struct buf *out)
     for (void *path = json_object_iter(paths); path; path = json_object_iter_next(paths, path)) {
         json_t *methods = json_object_iter_value(path);
         for (void *at = json_object_iter(methods); at; at = json_object_iter_next(methods, at))
-            add_error_statuses(json_object_iter_value(at));
+            add_error_statuses(json_object_iter_value(at),
+                               catalog_response_of(str_of(json_object_iter_key(path))));
     }
     json_object_set_new(json_object_get(document, "info"), "version", json_string(CAIRN_VERSION));
     json_object_set_new(json_object_get(document, "components"), "schemas", schemas);

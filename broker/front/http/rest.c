@@ -4,6 +4,7 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/base/net/act_as.h"
 #include "broker/front/http/admin.h"
+#include "broker/front/http/catalog_errors.h"
 #include "messages.h"
 
 /* ---- steps ---- */
@@ -260,6 +261,7 @@ void rest_dispatch(struct rest *rest, struct rest_client *client, const struct r
     *call = (struct rest_call){.rest = rest,
                                .admin = rest->admin,
                                .client = client,
+                               .is_for_catalog = catalog_covers(request->path),
                                .timeout_ms = REST_TIMEOUT_MS,
                                .answers.limit = REST_MEMORY_MAX,
                                .timer.fire = on_timer};

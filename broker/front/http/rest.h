@@ -119,6 +119,7 @@ struct rest_call {
     struct timer timer;
     bool streams;
     bool reads_doc;
+    bool is_for_catalog;
 };
 
 /*

@@ -3,6 +3,7 @@
 
 #include "broker/base/net/conn.h"
 #include "broker/front/http/admin.h"
+#include "broker/front/http/catalog_errors.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -79,7 +80,10 @@ void rest_fail(struct rest_call *call, int status, const char *code, const char 
     va_end(args);
     struct buf unfinished = take_document(call);
     buf_free(&unfinished);
-    rest_put_error(&call->out.text, code, str_of(message));
+    if (call->is_for_catalog)
+        catalog_put_error(&call->out.text, status, NULL, str_of(message));
+    else
+        rest_put_error(&call->out.text, code, str_of(message));
     if (call->streams)
         rest_send_event(call, "error");
     rest_reply(call, status);

@@ -98,8 +98,9 @@ def test_without_full_access_or_logins_loopback_needs_a_known_host(clusters: Any
     cluster.create("t")
     api = Api(cluster.nodes[1])
 
-    for path in "/", "/v1/cluster", "/v1/groups", "/v1/topic?name=t", "/v1/session", "/metrics", "/iceberg/v1/config":
+    for path in "/", "/v1/cluster", "/v1/groups", "/v1/topic?name=t", "/v1/session", "/metrics":
         assert api.request("GET", path, headers={"Host": "pages.example"}).code == "HOST_NOT_ALLOWED", path
+    assert "Host" in api.request("GET", "/iceberg/v1/config", headers={"Host": "pages.example"}).json["error"]["message"]
     for host in "a.example", "ops.example", "localhost:19644":
         assert api.request("GET", "/kafka/v1/topic?name=t", headers={"Host": host}).json["name"] == "t"
     assert api.get("/v1/session")["loginRequired"] is False

@@ -5,7 +5,7 @@ import urllib.parse
 from support.audit import authors
 from support.checked_api import CheckedApi
 from support.cluster import wait_for
-from support.http_api import SASL_PORT, Api, allow, password_of, start_secured
+from support.http_api import SASL_PORT, Api, allow, basic, password_of, set_password, start_secured
 from support.listener_tools import Connection
 from support.restoring import write
 from support.tables import path_of, table_settings, tables, wait_for_rows
@@ -24,9 +24,23 @@ def listed(api):
     return [identifier["name"] for identifier in api.get(TABLES, 200)["identifiers"]]
 
 
+def post_form(api, **form):
+    return api.request("POST", TOKENS, urllib.parse.urlencode(form).encode(), {"Content-Type": "application/x-www-form-urlencoded"})
+
+
 def log_in(node, user, password):
-    form = urllib.parse.urlencode({"grant_type": "client_credentials", "client_id": user, "client_secret": password})
-    return Api(node).request("POST", TOKENS, form.encode(), {"Content-Type": "application/x-www-form-urlencoded"})
+    return post_form(Api(node), grant_type="client_credentials", client_id=user, client_secret=password)
+
+
+def catalog_error(response):
+    error = response.json["error"]
+    assert error["code"] == response.status and error["message"]
+    return response.status, error["type"]
+
+
+def oauth_error(response):
+    assert response.json["error_description"]
+    return response.status, response.json["error"]
 
 
 def test_every_broker_serves_the_latest_commit(clusters, tmp_path):
@@ -64,7 +78,10 @@ def test_a_read_only_node_has_no_catalog(clusters, tmp_path):
     cluster = clusters(1, **table_settings(tmp_path))
     table = start_table(cluster, "t")
 
-    assert Api(cluster.nodes[1]).request("GET", TABLES + "/t").status == 403
+    api = Api(cluster.nodes[1])
+    for method, path in ("GET", TABLES + "/t"), ("POST", "/iceberg/v1/tables/rename"):
+        assert catalog_error(api.request(method, path)) == (403, "ForbiddenException")
+    assert oauth_error(log_in(cluster.nodes[1], "alice", "secret")) == (403, "unauthorized_client")
     assert table["metadata"] in table["duckdb"]
 
 
@@ -86,6 +103,49 @@ def test_the_catalog_needs_a_login_and_read(clusters, tmp_path):
     allow(cluster, "alice", "Read", "--topic", "t")
     wait_for(lambda: listed(alice) == ["t"], "the ACL")
     alice.get(TABLES + "/t", 200)
+
+
+def test_every_error_has_the_form_of_the_specification(clusters, tmp_path):
+    cluster = start_secured(clusters(1, start=False, **table_settings(tmp_path)), users=("alice",))
+    node = cluster.nodes[1]
+    alice = Api(node).login("alice")
+
+    assert catalog_error(Api(node).request("GET", TABLES)) == (401, "NotAuthorizedException")
+    assert catalog_error(alice.request("GET", TABLES, headers={"Host": "pages.example"})) == (403, "ForbiddenException")
+    for method, path, expected in (
+            ("GET", TABLES + "/%zz", (400, "BadRequestException")), ("GET", TABLES + "/t", (403, "ForbiddenException")),
+            ("GET", "/iceberg", (404, "NotFoundException")), ("GET", "/iceberg/v1/namespaces/topics/views", (404, "NotFoundException")),
+            ("GET", "/iceberg/v1/namespaces?parent=topic", (404, "NoSuchNamespaceException")),
+            ("GET", "/iceberg/v1/namespaces?parent=topics%1Fmore", (404, "NoSuchNamespaceException")),
+            ("DELETE", TABLES + "/t", (405, "UnsupportedOperationException"))):
+        assert catalog_error(alice.request(method, path)) == expected, path
+    assert alice.get("/iceberg/v1/namespaces?parent=topics") == {"namespaces": []}
+    assert alice.request("GET", "/icebergs").code == "NOT_FOUND"
+
+    assert oauth_error(Api(node).request("GET", TOKENS)) == (405, "invalid_request")
+    assert oauth_error(post_form(Api(node), scope="catalog")) == (400, "invalid_request")
+    assert oauth_error(post_form(Api(node), grant_type="password")) == (400, "unsupported_grant_type")
+    assert oauth_error(log_in(node, "alice", "wrong")) == (401, "invalid_client")
+
+
+def test_only_the_present_password_renews_a_token(clusters, tmp_path):
+    cluster = start_secured(clusters(1, start=False, **table_settings(tmp_path)), users=("alice",))
+    node = cluster.nodes[1]
+    token = log_in(node, "alice", password_of("alice")).json["access_token"]
+    with_token, with_password = Api(node, "Bearer " + token), Api(node, basic("alice", password_of("alice")))
+
+    def exchange(api, subject=token):
+        return post_form(api, grant_type="urn:ietf:params:oauth:grant-type:token-exchange", subject_token=subject)
+
+    assert with_token.get("/iceberg/v1/config")["overrides"] == {"token-exchange-enabled": "false"}
+    assert oauth_error(exchange(with_token)) == (400, "invalid_grant")
+    assert oauth_error(exchange(with_password, "a token of another issuer")) == (400, "invalid_request")
+    renewed = Api(node, "Bearer " + exchange(with_password).json["access_token"])
+    assert listed(renewed) == []
+
+    set_password(cluster, "alice", "another")
+    wait_for(lambda: renewed.request("GET", TABLES).status == 401, "the end of the session")
+    assert oauth_error(exchange(with_password)) == (401, "invalid_client")
 
 
 def test_enabling_needs_read_and_dropping_needs_delete(clusters, tmp_path):

@@ -7,6 +7,7 @@
  */
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/front/http/admin.h"
+#include "broker/front/http/catalog_errors.h"
 #include "broker/front/http/routes/rest_routes.h"
 #include "broker/services/table/tables.h"
 
@@ -26,16 +27,9 @@ struct table_load {
     struct buf json;
 };
 
-/* Iceberg's clients choose their exception by `type`. */
 static void fail(struct rest_call *call, int status, const char *type, struct str message)
 {
-    json_out_object(&call->out, NULL);
-    json_out_object(&call->out, "error");
-    json_out_str(&call->out, "message", message);
-    json_out_text(&call->out, "type", type);
-    json_out_int(&call->out, "code", status);
-    json_out_end(&call->out);
-    json_out_end(&call->out);
+    catalog_put_error(&call->out.text, status, type, message);
     rest_reply(call, status);
 }
 
@@ -52,9 +46,9 @@ static void put_empty_object(struct json_out *out, const char *key)
     json_out_end(out);
 }
 
-static bool has_namespace(struct rest_call *call)
+static bool has_namespace(struct rest_call *call, struct str name)
 {
-    if (!str_is(call->params[0], NAMESPACE))
+    if (!str_is(name, NAMESPACE))
         fail(call, 404, "NoSuchNamespaceException", STR("the only namespace is " NAMESPACE));
     return !call->ended;
 }
@@ -68,7 +62,11 @@ static void get_config(struct rest_call *call)
                                             "GET /v1/{prefix}/namespaces/{namespace}/tables/{table}"};
     json_out_object(&call->out, NULL);
     put_empty_object(&call->out, "defaults");
-    put_empty_object(&call->out, "overrides");
+
+    /* A token cannot renew itself, so Java's client has to send its password again. */
+    json_out_object(&call->out, "overrides");
+    json_out_text(&call->out, "token-exchange-enabled", "false");
+    json_out_end(&call->out);
 
     json_out_array(&call->out, "endpoints");
     for (size_t i = 0; i < countof(ENDPOINTS); i++)
@@ -81,8 +79,9 @@ static void get_config(struct rest_call *call)
 
 static void list_namespaces(struct rest_call *call)
 {
-    bool has_parent = !str_empty(rest_query(call, "parent"));
-    if (call->ended)
+    struct str parent = rest_query(call, "parent");
+    bool has_parent = !str_empty(parent);
+    if (call->ended || (has_parent && !has_namespace(call, parent)))
         return;
 
     json_out_object(&call->out, NULL);
@@ -96,7 +95,7 @@ static void list_namespaces(struct rest_call *call)
 
 static void get_namespace(struct rest_call *call)
 {
-    if (!has_namespace(call))
+    if (!has_namespace(call, call->params[0]))
         return;
 
     json_out_object(&call->out, NULL);
@@ -110,7 +109,7 @@ static void list_tables(struct rest_call *call)
 {
     const struct image *image = call->admin->view->image;
     struct table_record record;
-    if (!has_namespace(call))
+    if (!has_namespace(call, call->params[0]))
         return;
 
     json_out_object(&call->out, NULL);
@@ -182,9 +181,9 @@ static void reply_table(struct rest_call *call)
 {
     const struct table_load *load = call->state;
     if (load->is_working) {
-        fail(call, 503, "ServiceUnavailableException", STR("the store of tables does not answer; try again"));
+        fail(call, 503, NULL, STR("the store of tables does not answer; try again"));
     } else if (load->err) {
-        fail(call, 503, "ServiceUnavailableException",
+        fail(call, 503, NULL,
              (struct str){(const char *)load->access.why.data, (int32_t)load->access.why.size});
     } else {
         buf_put(&call->out.text, load->json.data, load->json.size);
@@ -198,18 +197,16 @@ static bool find_table(struct rest_call *call, struct table_record *record)
     const struct topic *topic = image_topic(image, call->params[1]);
 
     if (!rest_may(call, ACL_READ, ACL_TOPIC, call->params[1], false))
-        fail(call, 403, "ForbiddenException", STR("reading a table needs Read on its topic"));
+        fail(call, 403, NULL, STR("reading a table needs Read on its topic"));
     else if (!topic || !image_current_table(image, topic->id, record))
         fail(call, 404, "NoSuchTableException",
              STR("there is no topic of this name with " TABLE_ENABLE "=true"));
     else if (!record->commit.sequence)
         fail(call, 404, "NoSuchTableException", STR("the table has no commit yet; see cairn table list"));
     else if (!call->admin->runtime->env->table_store)
-        fail(call, 503, "ServiceUnavailableException",
-             STR("this broker has no iceberg.url; set it on all nodes"));
+        fail(call, 503, NULL, STR("this broker has no iceberg.url; set it on all nodes"));
     else if (call->admin->table_loads >= LOADS_MAX)
-        fail(call, 503, "ServiceUnavailableException",
-             STR("too many requests wait for the store of tables; try again"));
+        fail(call, 503, NULL, STR("too many requests wait for the store of tables; try again"));
     return !call->ended;
 }
 
@@ -217,7 +214,7 @@ static void load_table(struct rest_call *call)
 {
     struct env *env = call->admin->runtime->env;
     struct table_record record;
-    if (!has_namespace(call) || !find_table(call, &record))
+    if (!has_namespace(call, call->params[0]) || !find_table(call, &record))
         return;
 
     struct table_load *load = call->state = mem_alloc(sizeof *load);
