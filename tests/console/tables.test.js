@@ -17,7 +17,7 @@ test("lists a table, and shows its gap, its columns and the lines for readers", 
 
     await cluster.cairn(["topic", "create", "orders", "--partitions", "1", "--config", "iceberg.enable=true"]);
     await cluster.cairn(["produce", "orders"], "a\nb\nc\n");
-    await see(row(page, "orders"), /Active\s*3/);
+    await see(row(page, "orders"), /Active\s*Append\s*3/);
 
     await cluster.cairn(["config", "set", "--topic", "orders", "iceberg.enable=false"]);
     await see(row(page, "orders"), "Disabled");
@@ -30,6 +30,7 @@ test("lists a table, and shows its gap, its columns and the lines for readers", 
     await page.getByRole("link", { name: "orders", exact: true }).click();
     await see(page.getByRole("table", { name: "Gaps" }), /3 to 4\s*Deleted before/);
     await see(page.getByRole("table", { name: "Columns" }), /_offset\s*long/);
+    await see(page.getByRole("main"), /Erasure\s*No deadline, because iceberg.upsert is false/);
     await see(page.getByRole("main"), 'SELECT * FROM cairn.topics."orders"');
     assert.deepEqual(await flaws(page), []);
 });

@@ -32,8 +32,10 @@ KNOWN = [
         "Cairn validates schema ids, with Confluent's topic configs, and can protect a topic from deletion."),
     Difference("topic-configs", " index.interval.bytes=",
                " iceberg.commit.interval.ms=60000 sensitive=false synonyms={DEFAULT_CONFIG:iceberg.commit.interval.ms=60000}\n"
-               " iceberg.enable=false sensitive=false synonyms={}\n iceberg.retention.ms=-1 sensitive=false synonyms={}\n"
-               " iceberg.snapshot.retention.ms=3600000 sensitive=false synonyms={}\n index.interval.bytes=",
+               " iceberg.enable=false sensitive=false synonyms={}\n iceberg.envelope=none sensitive=false synonyms={}\n"
+               " iceberg.retention.ms=-1 sensitive=false synonyms={}\n"
+               " iceberg.snapshot.retention.ms=3600000 sensitive=false synonyms={}\n"
+               " iceberg.upsert=false sensitive=false synonyms={}\n index.interval.bytes=",
                "Cairn can copy a topic to an Iceberg table."),
     Difference("topic-configs", " remote.copy.lag.bytes=",
                " remote.backup.enable=false sensitive=false synonyms={DEFAULT_CONFIG:remote.backup.enable=false}\n remote.copy.lag.bytes=",

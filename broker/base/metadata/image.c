@@ -4,6 +4,7 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/resources.h"
+#include "broker/base/metadata/tables.h"
 #include "common/vec.h"
 
 #include "common/mem.h"
@@ -189,6 +190,8 @@ static void apply_config(struct image *image, int32_t type, struct str name, str
     }
     if (type == RESOURCE_DELETED_TOPIC)
         deleted_topics_note_config(image, key, value);
+    if (type == RESOURCE_TABLE && str_empty(name))
+        tables_note_config(image, key, value);
     if (value.size < 0)
         mem_free(map_remove_str(&set->values, key));
     else
@@ -443,6 +446,7 @@ void image_free(struct image *image)
     for (size_t at = 0; map_next(&image->tokens, &at, &token);)
         token_unref(token);
     map_free(&image->tokens);
+    map_free_with_values(&image->current_tables);
     map_free(&image->topics);
     map_free(&image->topics_by_id);
     map_free(&image->deleted);

@@ -89,7 +89,8 @@ struct image {
     struct map configs;  /* Type, name -> struct config_set. */
     struct map features; /* Name -> level plus one. */
     struct acls acls;
-    struct map tokens; /* Id -> struct token. */
+    struct map tokens;         /* Id -> struct token. */
+    struct map current_tables; /* Topic id -> struct uuid, the id of its table; see tables.h. */
     int64_t partition_count;
     int64_t quota_count; /* Entities that have quotas. */
     int64_t mirror_count;

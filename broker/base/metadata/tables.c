@@ -7,7 +7,12 @@
 
 #include <stdio.h>
 
-/* The text is the topic's id, the role's letter, these numbers, and the first name. */
+#define MODE_PREFIX " mode="
+
+/*
+ * The text is the topic's id, the role's letter, these numbers, the first name, and the mode unless that is
+ * TABLE_APPENDS. Release 1.2.0 skips a record with a mode.
+ */
 static const struct fields NUMBERS = FIELDS(
     table_record, FIELDS_LENIENT, FIELD(table_record, was_inherited), FIELD(table_record, owned_offset),
     FIELD(table_record, commit.sequence), FIELD(table_record, commit.nonce),
@@ -18,24 +23,41 @@ static const struct fields NUMBERS = FIELDS(
 
 const char *table_record_print(const struct table_record *table, char text[TABLE_RECORD_TEXT])
 {
-    char id[UUID_TEXT], numbers[TABLE_RECORD_TEXT];
-    (void)snprintf(text, TABLE_RECORD_TEXT, "%s %c %s %s", uuid_print(table->topic_id, id), table->role,
-                   fields_text(&NUMBERS, table, numbers, sizeof numbers), table->first_name);
+    char id[UUID_TEXT], numbers[TABLE_RECORD_TEXT], mode[sizeof MODE_PREFIX + NUMBER_TEXT] = "";
+    if (table->commit.mode != TABLE_APPENDS)
+        (void)snprintf(mode, sizeof mode, MODE_PREFIX "%d", (int)table->commit.mode);
+
+    (void)snprintf(text, TABLE_RECORD_TEXT, "%s %c %s %s%s", uuid_print(table->topic_id, id), table->role,
+                   fields_text(&NUMBERS, table, numbers, sizeof numbers), table->first_name, mode);
     return text;
 }
 
-static bool parse_record(struct str key, const char *text, struct table_record *table)
+/* Takes it off the end of `text`. */
+static enum table_mode take_mode(struct str *text)
+{
+    int32_t at = str_find(*text, MODE_PREFIX);
+    struct str digit = at < 0 ? STR("") : str_after(*text, at + (int32_t)strlen(MODE_PREFIX));
+    int mode = digit.size == 1 ? digit.data[0] - '0' : TABLE_APPENDS;
+    if (mode <= TABLE_APPENDS || mode >= TABLE_MODES)
+        return TABLE_APPENDS;
+
+    text->size = at;
+    return (enum table_mode)mode;
+}
+
+static bool parse_record(struct str key, struct str text, struct table_record *table)
 {
     enum { ROLE_AT = UUID_TEXT };
-    if (!uuid_parse(key, &table->id) || strlen(text) <= ROLE_AT + 1 ||
-        !uuid_parse((struct str){text, UUID_TEXT - 1}, &table->topic_id))
+    if (!uuid_parse(key, &table->id) || text.size <= ROLE_AT + 1 ||
+        !uuid_parse((struct str){text.data, UUID_TEXT - 1}, &table->topic_id))
         return false;
 
-    struct str rest = str_of(text + ROLE_AT + 1);
-    table->role = (enum table_role)text[ROLE_AT];
+    struct str rest = str_after(text, ROLE_AT + 1);
+    table->role = (enum table_role)text.data[ROLE_AT];
     fields_take(&NUMBERS, &rest, table);
 
     str_take_prefix(&rest, " ");
+    table->commit.mode = take_mode(&rest);
     text_join(table->first_name, sizeof table->first_name, rest, "");
     return !topic_name_fault(rest);
 }
@@ -58,7 +80,7 @@ bool image_next_table(const struct image *image, size_t *at, struct table_record
     struct str key;
 
     while (map_next_key(all_tables(image), at, &key, (void *)&text))
-        if (parse_record(key, text, table))
+        if (parse_record(key, str_of(text), table))
             return true;
     return false;
 }
@@ -67,27 +89,47 @@ bool image_table(const struct image *image, struct uuid id, struct table_record 
 {
     char key[UUID_TEXT];
     const char *text = map_get_str(all_tables(image), str_of(uuid_print(id, key)));
-    return text && parse_record(str_of(key), text, table);
+    return text && parse_record(str_of(key), str_of(text), table);
 }
 
 bool image_current_table(const struct image *image, struct uuid topic_id, struct table_record *table)
 {
-    const struct map *tables = all_tables(image);
-    const char *text;
-    struct str key;
-    char id[UUID_TEXT];
+    const struct uuid *id = map_get(&image->current_tables, &topic_id, sizeof topic_id);
+    return id && image_table(image, *id, table);
+}
 
-    uuid_print(topic_id, id);
-    for (size_t at = 0; map_next_key(tables, &at, &key, (void *)&text);)
-        if (strncmp(text, id, UUID_TEXT - 1) == 0 && parse_record(key, text, table) &&
-            table->role == TABLE_CURRENT)
-            return true;
-    return false;
+/* While a restore replaces a topic's table, the image may get the new record before it loses the old one. */
+void tables_note_config(struct image *image, struct str key, struct str value)
+{
+    struct map *index = &image->current_tables;
+    struct table_record table;
+
+    if (parse_record(key, str_of(map_get_str(all_tables(image), key)), &table)) {
+        const struct uuid *id = map_get(index, &table.topic_id, sizeof table.topic_id);
+        if (id && uuid_eq(*id, table.id))
+            mem_free(map_remove(index, &table.topic_id, sizeof table.topic_id));
+    }
+
+    if (parse_record(key, value, &table) && table.role == TABLE_CURRENT)
+        mem_free(
+            map_put(index, &table.topic_id, sizeof table.topic_id, mem_copy(&table.id, sizeof table.id)));
+}
+
+bool table_id_of_record(const struct meta_record *record, struct uuid *id)
+{
+    return record->type == META_CONFIG && record->config.type == RESOURCE_TABLE &&
+           str_empty(record->config.name) && uuid_parse(record->config.key, id);
 }
 
 bool topic_wants_table(const struct image *image, struct str topic)
 {
     return str_is_any_case(str_of(image_config(image, RESOURCE_TOPIC, topic, TABLE_ENABLE)), "true");
+}
+
+enum table_mode topic_table_mode(const struct image *image, struct str topic)
+{
+    return table_mode_of(str_of(image_config(image, RESOURCE_TOPIC, topic, TABLE_UPSERT)),
+                         str_of(image_config(image, RESOURCE_TOPIC, topic, TABLE_ENVELOPE)));
 }
 
 enum table_status table_status_of(const struct image *image, const struct table_record *table)

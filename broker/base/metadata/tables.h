@@ -38,6 +38,7 @@ struct table_commit { /* All zero: there has been none. */
     int64_t rows, files, bytes;
     int64_t gaps, gap_ms; /* How many there have been, and when the last one was found. */
     int64_t url_crc;      /* The CRC-32C of the writer's iceberg.url. */
+    enum table_mode mode;
 };
 
 struct table_record {
@@ -52,6 +53,12 @@ struct table_record {
 static inline bool table_has_own_commits(const struct table_record *table)
 {
     return table->commit.sequence > 0 && table->role != TABLE_INHERITED && !table->was_inherited;
+}
+
+/* Otherwise it takes the mode of its topic's configs. */
+static inline bool table_has_fixed_mode(const struct table_record *table)
+{
+    return table->commit.rows > 0 || table->commit.files > 0;
 }
 
 static inline bool table_is_listed(const struct table_record *table)
@@ -71,6 +78,8 @@ size_t image_table_count(const struct image *image);
 bool image_next_table(const struct image *image, size_t *at, struct table_record *table); /* As map_next(). */
 bool image_table(const struct image *image, struct uuid id, struct table_record *table);
 bool image_current_table(const struct image *image, struct uuid topic_id, struct table_record *table);
+bool table_id_of_record(const struct meta_record *record, struct uuid *id);     /* false: it is no table's. */
+void tables_note_config(struct image *image, struct str key, struct str value); /* For image.c, before it. */
 
 /* These numbers are in DescribeTables. */
 enum table_status {
@@ -92,6 +101,7 @@ struct str table_name_of(const struct image *image,
 int32_t table_writer_of(const struct image *image, const struct table_record *table);
 
 bool topic_wants_table(const struct image *image, struct str topic);
+enum table_mode topic_table_mode(const struct image *image, struct str topic); /* By its configs. */
 
 static inline bool is_table_config(const char *key)
 {

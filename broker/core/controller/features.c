@@ -213,9 +213,10 @@ static struct str refuse(const struct controller *controller, struct voter_ids v
     else if (!why && str_is(name, "metadata.version"))
         return refuse_metadata(now, level, how, arena);
     else if (!why && str_is(name, CAIRN_FEATURE) && is_below_use(controller, level))
-        why = "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
-              "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or "
-              "tables or deleted topics are kept, which need the present level.";
+        why =
+            "The cluster has used mirrors, tiered storage or the schema registry, or the balancer, the "
+            "backup, " DELETE_PROTECTION ", " SHARE_BACKOFF " or " SHARE_DELAY " is at work, or "
+            "tables or deleted topics are kept, or a topic has iceberg.upsert, which need the present level.";
     else if (!why && str_is(name, "kraft.version") && level < now)
         why = "Can't downgrade the version of this feature.";
     else if (!why && str_is(name, "eligible.leader.replicas.version") && level > 0 &&

@@ -6,6 +6,7 @@
 
 enum {
     LISTED_MAX = 10,
+    NOTES_OF_TABLE_MAX = 3,
     LAGGING_MS = 600000,
     GAP_SHOWN_MS = 86400000,
 };
@@ -85,6 +86,34 @@ static void describe_claim(const struct health *health, struct arena *arena,
                 "by their locations"));
 }
 
+static void describe_notes(const struct health *health, struct arena *arena,
+                           struct describe_node_response *response)
+{
+    const struct written_table *table;
+    int listed = 0, tables_left_out = 0;
+
+    for (size_t at = 0; map_next(&health->tables->by_id, &at, (void *)&table);) {
+        struct str name = table_name_of(health->view->image, &table->record);
+        struct table_notes notes = table_notes_of(table, listed < LISTED_MAX ? NOTES_OF_TABLE_MAX : 0, arena);
+        if (listed >= LISTED_MAX) {
+            tables_left_out += notes.count > 0;
+            continue;
+        }
+
+        for (int32_t i = 0; i < notes.count; i++, listed++)
+            node_health_add_note(
+                arena, response,
+                arena_printf(arena, "table %.*s: %.*s", STR_ARG(name), STR_ARG(notes.items[i])));
+    }
+
+    if (tables_left_out)
+        node_health_add_note(arena, response,
+                             arena_printf(arena,
+                                          "%d more tables of broker %d have notes on their columns. To see "
+                                          "them: cairn table describe TOPIC",
+                                          tables_left_out, health->runtime->id));
+}
+
 void table_health_describe(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
@@ -94,8 +123,10 @@ void table_health_describe(const struct health *health, struct arena *arena,
         node_health_add_finding(
             arena, response, arena_printf(arena, "broker %d " TABLE_WRONG_URL, health->runtime->id),
             STR("It writes no tables, and its catalog cannot serve them."), STR(TABLE_WRONG_URL_CURE));
-    if (health->tables)
+    if (health->tables) {
         describe_claim(health, arena, response);
+        describe_notes(health, arena, response);
+    }
 
     for (size_t at = 0; health->tables && map_next(&health->tables->by_id, &at, (void *)&table);) {
         const struct finding found[] = {find_delay(health, table, arena), find_gap(health, table, arena)};

@@ -44,6 +44,23 @@ struct str table_problem_of(const struct describe_tables_response_table *table)
                                 : STR("the broker that writes it has not reported");
 }
 
+const char *table_mode_name(int mode)
+{
+    static const char *const NAMES[TABLE_MODES] = {[TABLE_APPENDS] = "append",
+                                                   [TABLE_APPENDS_TYPED] = "append",
+                                                   [TABLE_UPSERTS] = "upsert",
+                                                   [TABLE_UPSERTS_DEBEZIUM] = "debezium"};
+    return mode >= 0 && mode < TABLE_MODES ? NAMES[mode] : "unknown";
+}
+
+/* Release 1.2.0 reports neither a limit nor an obstacle. */
+struct str table_erasure_obstacle_of(const struct describe_tables_response_table *table)
+{
+    if (table->erasure_ms >= 0)
+        return STR_NULL;
+    return str_empty(table->erasure_obstacle) ? STR(TABLE_UPSERT " is false") : table->erasure_obstacle;
+}
+
 struct str table_metadata_url(const struct describe_tables_response_table *table, struct arena *arena)
 {
     struct object_key key =

@@ -12,6 +12,11 @@ void tables_sort(struct describe_tables_response *all); /* By name and status. *
 /* Why the table is not kept up to date although it should be. Null: nothing is wrong. */
 struct str table_problem_of(const struct describe_tables_response_table *table);
 
+const char *table_mode_name(int mode);
+
+/* Why a deleted key's values may stay for ever. Null: `erasure_ms` has the limit. */
+struct str table_erasure_obstacle_of(const struct describe_tables_response_table *table);
+
 struct str table_metadata_url(const struct describe_tables_response_table *table,
                               struct arena *arena); /* Or null. */
 

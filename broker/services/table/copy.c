@@ -39,6 +39,12 @@ void copy_end_file(struct table_copy *copy)
     copy->rows = NULL;
 }
 
+int64_t copy_size(const struct table_copy *copy)
+{
+    struct rows_size size = copy->rows ? rows_size_of(copy->rows) : (struct rows_size){0};
+    return copy->finished_size + size.unpacked + (int64_t)(copy->changes.count * sizeof *copy->changes.items);
+}
+
 static bool is_full(const struct table_copy *copy)
 {
     struct rows_size size = copy->rows ? rows_size_of(copy->rows) : (struct rows_size){0};

@@ -44,7 +44,8 @@ int32_t fetched_first_epoch(const struct fetch_response_partition *fetched); /* 
 /* It begins at the partition's position in the state, and advances that. */
 enum copy_result copy_fetched(struct table_copy *copy, const struct fetch_response_partition *fetched);
 
-void copy_end_file(struct table_copy *copy); /* If one is open. */
+int64_t copy_size(const struct table_copy *copy); /* The bytes that it holds, roughly. */
+void copy_end_file(struct table_copy *copy);      /* If one is open. */
 void table_copy_free(struct table_copy *copy);
 
 #endif

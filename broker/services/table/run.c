@@ -6,6 +6,7 @@
 #include "broker/base/metadata/store_holds.h"
 #include "broker/core/quorum/channel.h"
 #include "broker/core/replica/replicas.h"
+#include "broker/services/table/erasure.h"
 #include "common/backoff.h"
 #include "common/bugs.h"
 #include "common/job_lanes.h"
@@ -14,7 +15,7 @@
 #include "common/store_config.h"
 #include "protocol/kafka_error.h"
 
-enum { BACKOFF_MS_MIN = 200, BACKOFF_MS_MAX = 30000, COMMIT_MS = 10000, SWEEP_MS_MAX = 600000 };
+enum { BACKOFF_MS_MIN = 200, BACKOFF_MS_MAX = 30000, COMMIT_MS = 10000 };
 
 static void begin_upkeep(struct table_run *run);
 static void begin_sweep(struct table_run *run);
@@ -55,7 +56,7 @@ static void end(struct table_run *run)
 {
     struct tables *tables = run->tables;
     run_free(run);
-    tables_on_run_ended(tables);
+    tables_on_room(tables);
 }
 
 bool run_ends_if_abandoned(struct table_run *run)
@@ -357,6 +358,7 @@ static void on_written(struct job *job)
 
 void run_on_fetched(struct table_run *run)
 {
+    run_size_measure(run);
     if (!run_positions_are_news(run)) {
         on_appended(run);
         return;
@@ -443,7 +445,7 @@ static void begin_sweep(struct table_run *run)
     struct written_table *table = run->table;
     int64_t pause_ms =
         topic_setting_int(&run->tables->view->settings, run_topic(run), TABLE_SNAPSHOT_RETENTION);
-    pause_ms = min_of(pause_ms, SWEEP_MS_MAX);
+    pause_ms = min_of(pause_ms, TABLE_SWEEP_MS_MAX);
 
     run->floor = floor_of(run);
     bool has_garbage = run->floor.sequence > table->swept_sequence;
@@ -469,7 +471,7 @@ static void begin_upkeep(struct table_run *run)
 
     begin_commit(run);
     enum upkeep_kind kind = commit_choose_upkeep(run->loaded->state, &tables->limits, &run->commit.ages);
-    if (kind == UPKEEP_NONE || (kind == UPKEEP_MERGE && tables->is_merging)) {
+    if (kind == UPKEEP_NONE || (kind == UPKEEP_MERGE && tables->is_merging) || run_size_defers(run, kind)) {
         begin_sweep(run);
         return;
     }

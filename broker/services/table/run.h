@@ -49,6 +49,7 @@ struct table_run {
     int slot;
     enum run_step step;
     int64_t begun_ms;
+    bool is_small; /* See run_size.c. */
 
     struct job job;
     enum err err; /* Of the job. */
@@ -115,9 +116,15 @@ void run_positions_begin(struct table_run *run, int32_t partition_count);
 bool run_positions_are_news(const struct table_run *run); /* Is there anything to commit? */
 int64_t *run_positions_list(const struct table_state *state, struct arena *arena); /* Their offsets. */
 
+/* ---- run_size.c ---- */
+
+void run_size_measure(struct table_run *run); /* When it has fetched its records. */
+/* Is this upkeep too large for the run? Then the next one begins at once, and does it. */
+bool run_size_defers(struct table_run *run, enum upkeep_kind kind);
+
 /* ---- tables.c ---- */
 
-void tables_on_run_ended(struct tables *tables);
+void tables_on_room(struct tables *tables); /* A run has ended, or has turned out to be small. */
 struct peer *tables_link(struct tables *tables, int32_t broker_id);
 
 #endif

@@ -2,6 +2,7 @@
 #include "broker/services/table/run.h"
 
 #include "broker/base/metadata/drill.h"
+#include "broker/base/metadata/table_positions.h"
 #include "common/crc32c.h"
 #include "common/store_config.h"
 
@@ -43,6 +44,42 @@ static void close_links(struct tables *tables)
     tables->links = (struct map){0};
 }
 
+/* ---- when a table is due ---- */
+
+static int64_t due_ms(const struct written_table *table)
+{
+    if (table->trouble.why)
+        return table->trouble.retry_ms;
+    return table->has_more || !table->has_run ? table->begun_ms : table->begun_ms + table->interval_ms;
+}
+
+static void unschedule(struct tables *tables, struct written_table *table)
+{
+    timer_cancel(&tables->runtime->timers, &table->timer);
+    list_unlink(&table->in_due);
+}
+
+/* A table that stays due keeps its place. */
+static void schedule(struct tables *tables, struct written_table *table)
+{
+    bool is_due = due_ms(table) <= now_of(tables);
+    if (table->run || (is_due && table->in_due.next))
+        return;
+
+    unschedule(tables, table);
+    if (is_due)
+        list_push(&tables->due, &table->in_due);
+    else
+        timer_set(&tables->runtime->timers, &table->timer, due_ms(table));
+}
+
+static void on_due(struct timer *timer)
+{
+    struct written_table *table = container_of(timer, struct written_table, timer);
+    schedule(table->tables, table);
+    wake(table->tables);
+}
+
 /* ---- following the metadata ---- */
 
 static void forget(struct tables *tables, struct written_table *table)
@@ -50,6 +87,11 @@ static void forget(struct tables *tables, struct written_table *table)
     map_remove(&tables->by_id, &table->record.id, sizeof table->record.id);
     if (table->run)
         table->run->table = NULL;
+
+    unschedule(tables, table);
+    for (int slot = 0; slot < TABLE_RUNS_MAX; slot++)
+        if (tables->started[slot] == table)
+            tables->started[slot] = NULL;
 
     loaded_state_unref(table->loaded);
     mem_free(table->trouble.why);
@@ -78,7 +120,7 @@ static void retry_if_leaders_changed(struct tables *tables, struct written_table
     table_trouble_clear(&table->upkeep_trouble);
 }
 
-static void adopt(struct tables *tables, const struct table_record *record)
+static struct written_table *adopt(struct tables *tables, const struct table_record *record)
 {
     struct written_table *table = map_get(&tables->by_id, &record->id, sizeof record->id);
     if (table && table->record.role != record->role) {
@@ -87,6 +129,8 @@ static void adopt(struct tables *tables, const struct table_record *record)
     }
     if (!table) {
         table = mem_zalloc(sizeof *table);
+        table->tables = tables;
+        table->timer.fire = on_due;
         table->complete_ms = now_of(tables);
         map_put(&tables->by_id, &record->id, sizeof record->id, table);
     }
@@ -98,6 +142,7 @@ static void adopt(struct tables *tables, const struct table_record *record)
     retry_if_leaders_changed(tables, table);
     table->interval_ms = topic_setting_int(&tables->view->settings,
                                            table_name_of(tables->view->image, record), TABLE_INTERVAL);
+    return table;
 }
 
 static void note_store(struct tables *tables, const struct table_record *record)
@@ -111,14 +156,12 @@ static void note_store(struct tables *tables, const struct table_record *record)
     tables->has_wrong_url |= !is_here && record->role == TABLE_CURRENT;
 }
 
-static void review(struct tables *tables)
+static void review_all(struct tables *tables)
 {
     const struct image *image = tables->view->image;
     struct written_table *table;
     struct table_record record;
     bool deletes = false;
-    tables->needs_review = false;
-    tables->review++;
     tables->is_store_used = tables->has_inherited_files = tables->has_wrong_url = false;
 
     for (size_t at = 0; !image_is_drill(image) && image_next_table(image, &at, &record);) {
@@ -131,11 +174,44 @@ static void review(struct tables *tables)
     }
 
     claim_refresh(tables, deletes);
-    for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);)
-        if (table->review != tables->review)
+    for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);) {
+        if (table->review != tables->review) {
             forget(tables, table);
-        else if (table->awaits_claim)
+            continue;
+        }
+
+        if (table->awaits_claim)
             table->has_more = claim_verdict_on(tables, &table->record) != CLAIM_WAITS;
+        schedule(tables, table);
+    }
+}
+
+/* false: the record may be more than a commit, or is the first to the store, and so concerns all tables. */
+static bool review_commit(struct tables *tables, struct uuid id)
+{
+    const struct image *image = tables->view->image;
+    struct table_record record;
+    if (!image_table(image, id, &record) || record.role != TABLE_CURRENT || image_is_drill(image))
+        return false;
+
+    bool was_store_used = tables->is_store_used;
+    note_store(tables, &record);
+    if (table_writer_of(image, &record) == tables->runtime->id)
+        schedule(tables, adopt(tables, &record));
+    return tables->is_store_used == was_store_used;
+}
+
+static void review(struct tables *tables)
+{
+    bool concerns_all = tables->needs_review;
+    tables->needs_review = false;
+    tables->review++;
+
+    for (size_t i = 0; !concerns_all && i < tables->committed.count; i++)
+        concerns_all = !review_commit(tables, tables->committed.items[i]);
+    tables->committed.count = 0;
+    if (concerns_all)
+        review_all(tables);
 
     for (int slot = 0; slot < TABLE_RUNS_MAX; slot++)
         if (tables->runs[slot])
@@ -153,55 +229,83 @@ void tables_refresh(struct tables *tables)
     wake(tables);
 }
 
+static void on_table_record(struct tables *tables, const struct meta_record *record)
+{
+    struct uuid id;
+    if (str_is(record->config.name, TABLE_POSITIONS_NAME) || !tables->runtime->roles.broker ||
+        tables->runtime->closing)
+        return;
+
+    if (table_id_of_record(record, &id)) {
+        vec_push(&tables->committed, id);
+        wake(tables);
+    } else {
+        tables_refresh(tables);
+    }
+}
+
 void tables_on_record(struct tables *tables, const struct meta_record *record)
 {
-    bool is_config = record->type == META_CONFIG &&
-                     (record->config.type == RESOURCE_TABLE || record->config.type <= RESOURCE_BROKER);
+    bool is_config = record->type == META_CONFIG && record->config.type <= RESOURCE_BROKER;
     bool is_of_leaders = record->type == META_BROKER || record->type == META_PARTITION;
+    bool is_of_names = record->type == META_TOPIC_GONE || record->type == META_TOPIC_RENAMED;
 
-    if (is_config || is_of_leaders || record->type == META_TOPIC_GONE || record->type == META_TOPIC_RENAMED)
+    if (record->type == META_CONFIG && record->config.type == RESOURCE_TABLE)
+        on_table_record(tables, record);
+    else if (is_config || is_of_leaders || is_of_names)
         tables_refresh(tables);
 }
 
 /* ---- starting runs ---- */
 
-static int64_t due_ms(const struct written_table *table)
+static int large_run_count(const struct tables *tables)
 {
-    if (table->trouble.why)
-        return table->trouble.retry_ms;
-    return table->has_more || !table->has_run ? table->begun_ms : table->begun_ms + table->interval_ms;
+    int count = 0;
+    for (int slot = 0; slot < TABLE_RUNS_MAX; slot++)
+        count += tables->runs[slot] && !tables->runs[slot]->is_small;
+    return count;
 }
 
-static struct written_table *first_due(const struct tables *tables)
+static bool may_start(const struct tables *tables)
 {
-    struct written_table *table, *first = NULL;
-    for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);)
-        if (!table->run && (!first || due_ms(table) < due_ms(first)))
-            first = table;
-    return first;
+    return !list_empty(&tables->due) && large_run_count(tables) < TABLE_LARGE_RUNS_MAX;
+}
+
+static void start_first_due(struct tables *tables, int slot)
+{
+    struct written_table *table = container_of(tables->due.next, struct written_table, in_due);
+    verify(!table->run);
+    verify(!tables->started[slot]);
+
+    unschedule(tables, table);
+    tables->started[slot] = table;
+    run_start(tables, table, slot);
 }
 
 static void on_timer(struct timer *timer)
 {
     struct tables *tables = container_of(timer, struct tables, timer);
-    bool is_idle = true;
-    if (tables->needs_review)
+    if (tables->needs_review || tables->committed.count)
         review(tables);
 
+    for (int slot = 0; slot < TABLE_RUNS_MAX; slot++)
+        if (tables->started[slot] && !tables->runs[slot]) {
+            schedule(tables, tables->started[slot]);
+            tables->started[slot] = NULL;
+        }
+
+    bool is_idle = tables->by_id.count == 0;
     for (int slot = 0; slot < TABLE_RUNS_MAX; slot++) {
-        struct written_table *table = tables->runs[slot] ? NULL : first_due(tables);
-        if (table && due_ms(table) <= now_of(tables))
-            run_start(tables, table, slot);
-        else if (table && !timer_is_set(timer))
-            timer_set(&tables->runtime->timers, timer, due_ms(table));
-        is_idle &= !table && !tables->runs[slot];
+        if (!tables->runs[slot] && may_start(tables))
+            start_first_due(tables, slot);
+        is_idle &= !tables->runs[slot];
     }
 
     if (is_idle)
         close_links(tables);
 }
 
-void tables_on_run_ended(struct tables *tables)
+void tables_on_room(struct tables *tables)
 {
     wake(tables);
 }
@@ -222,6 +326,7 @@ struct tables *tables_new(const struct tables *wired)
     struct buf ignored = {0};
     tables->limits = TABLE_LIMITS;
     tables->timer.fire = on_timer;
+    list_init(&tables->due);
 
     if (!store_config_locate_tables(tables->runtime->config, &location, &ignored))
         store_location_put_url(&location, &tables->url);
@@ -232,8 +337,12 @@ struct tables *tables_new(const struct tables *wired)
 
 void tables_close(struct tables *tables)
 {
+    struct written_table *table;
     verify(tables->runtime->closing);
+
     timer_cancel(&tables->runtime->timers, &tables->timer);
+    for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);)
+        unschedule(tables, table);
     claim_refresh(tables, false);
     close_links(tables);
 }
@@ -249,6 +358,7 @@ void tables_free(struct tables *tables)
 
     claim_free(&tables->claimer);
     map_free(&tables->by_id);
+    vec_free(&tables->committed);
     buf_free(&tables->url);
     mem_free(tables);
 }
@@ -268,13 +378,20 @@ void tables_check(const struct tables *tables)
         verify(!run->table || run->table->run == run);
         verify(implies(timer_is_set(&run->timer), run->step == RUN_COMMITTING));
         verify(implies(timer_is_set(&run->pause), run->step == RUN_FETCHING));
+        verify(implies(run->is_small, run->upkeep == UPKEEP_NONE || run->upkeep == UPKEEP_EXPIRE_SNAPSHOTS));
         merges += run->upkeep == UPKEEP_MERGE;
     }
     verify(merges == tables->is_merging);
+    verify(large_run_count(tables) <= TABLE_LARGE_RUNS_MAX);
     claim_check(tables);
 
     for (size_t at = 0; map_next(&tables->by_id, &at, (void *)&table);) {
         verify(!table->run || tables->runs[table->run->slot] == table->run);
-        verify(implies(!table->run && free_slots > 0, timer_is_set(&tables->timer)));
+
+        int places = (table->run != NULL) + timer_is_set(&table->timer) + (table->in_due.next != NULL);
+        verify(places <= 1);
+        verify(implies(places == 0, timer_is_set(&tables->timer)));
+        verify(implies(timer_is_set(&table->timer), table->timer.at_ms == due_ms(table)));
     }
+    verify(implies(may_start(tables) && free_slots > 0, timer_is_set(&tables->timer)));
 }

@@ -8,13 +8,18 @@
  *     run.h      one run of a table: fetch, commit, upkeep
  *     claim.h    whether another copy of the cluster uses the tables
  *     report.c   what people see
+ *     erasure.h  how long a deleted key's values stay
  *     copy.h     from batches to data files
  *     commit.h   the objects of a commit
  *     objects.h  reading, publishing and deleting
  *     format/    Parquet and Iceberg
  *
- * Nothing is buffered between two runs, and at most TABLE_RUNS_MAX go on at once. That bounds the memory,
- * however many tables there are. A broker without tables sets no timer.
+ * Nothing is buffered between two runs, and at most TABLE_RUNS_MAX go on at once. Most of them only wait for
+ * the store: all but TABLE_LARGE_RUNS_MAX are known to be small (run_size.c). That bounds the memory, however
+ * many tables there are. A broker without tables sets no timer.
+ *
+ * A table waits for its timer, then in the list `due` for a slot, and then has a run. A commit reviews only
+ * its own table; other changes of the metadata review all, once in an iteration.
  *
  * A cluster has one store. A broker writes and deletes nothing at another URL than that of a table's commits,
  * and begins no table while its URL differs from that of the others.
@@ -38,7 +43,7 @@ struct table_run;
     "Correct it. To move to another store, forget each table with " TABLE_ENABLE \
     "=false and `cairn table drop TOPIC --keep-files`"
 
-enum { TABLE_RUNS_MAX = 2 };
+enum { TABLE_RUNS_MAX = 16, TABLE_LARGE_RUNS_MAX = 2 };
 enum { TABLE_FAILING_MS = 3000 }; /* The failures of a restart or a failover pass sooner. */
 
 struct table_trouble { /* Of the attempts since the last that succeeded. */
@@ -48,6 +53,9 @@ struct table_trouble { /* Of the attempts since the last that succeeded. */
 };
 
 struct written_table { /* One that this broker writes or deletes. Times are monotonic. */
+    struct tables *tables;
+    struct timer timer; /* Set until its next run is due. */
+    struct list in_due; /* In tables->due from then until that run begins. */
     struct table_record record;
     struct loaded_state *loaded; /* Of a commit that is published. NULL: the next run reads it. */
     struct table_run *run;       /* NULL: none goes on. */
@@ -85,8 +93,11 @@ struct tables {
     struct map links;         /* Broker id -> struct peer. */
     struct timer timer;
     bool needs_review;
+    VEC(struct uuid) committed; /* The tables to review, unless all need it. */
     uint64_t review;
-    struct table_run *runs[TABLE_RUNS_MAX]; /* The address of each is the lane of its jobs. */
+    struct list due;
+    struct table_run *runs[TABLE_RUNS_MAX];        /* The address of each is the lane of its jobs. */
+    struct written_table *started[TABLE_RUNS_MAX]; /* That of each run, until it is scheduled again. */
     bool is_merging;
     struct claimer claimer;
 };
@@ -108,7 +119,15 @@ void tables_refresh(struct tables *tables); /* Any of the metadata may have chan
 int64_t table_lag_ms(const struct tables *tables, const struct written_table *table);
 const struct table_trouble *table_worst_trouble(const struct written_table *table); /* NULL: it has none. */
 
-/* `is_whole`: with its columns and gaps, if this broker writes it. */
+struct table_notes {
+    struct str *items;
+    int32_t count;
+};
+
+/* Sentences on fields that have several columns. Beyond `count_max`, one more says how many are left out. */
+struct table_notes table_notes_of(const struct written_table *table, int32_t count_max, struct arena *arena);
+
+/* `is_whole`: with its columns, gaps and all notes, if this broker writes it. */
 void tables_describe(const struct tables *tables, const struct table_record *record, bool is_whole,
                      struct arena *arena, struct describe_tables_response_table *out);
 

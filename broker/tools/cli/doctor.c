@@ -15,6 +15,7 @@
 #include "broker/tools/cli/lag.h"
 #include "broker/tools/cli/mirror_view.h"
 #include "broker/tools/cli/table.h"
+#include "broker/tools/client/terminal.h"
 #include "broker/tools/client/cluster.h"
 #include "common/version.h"
 
@@ -438,7 +439,7 @@ static void check_mirrors(struct doctor *doctor)
 static void put_findings(const struct diagnosis *diagnosis, struct table *table)
 {
     for (size_t i = 0; i < diagnosis->notes.count; i++)
-        fprintf(stderr, "cairn: note: %.*s\n", STR_ARG(diagnosis->notes.items[i]));
+        fprintf(stderr, "cairn: note: %.*s\n", TERMINAL_ARG(diagnosis->notes.items[i]));
     for (size_t i = 0; i < diagnosis->findings.count; i++) {
         table_text(table, diagnosis->findings.items[i].text);
         table_text(table, str_of(diagnosis->findings.items[i].meaning));

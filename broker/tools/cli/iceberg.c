@@ -3,6 +3,7 @@
 
 #include "broker/base/metadata/levels.h"
 #include "broker/front/operations/tables.h"
+#include "broker/tools/cli/balancer_client.h"
 #include "broker/tools/cli/confirm_deletion.h"
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/mirror_view.h"
@@ -171,6 +172,28 @@ static void put_json_details(struct table *out, const struct describe_tables_res
     buf_free(&json);
 }
 
+static void put_json_notes(struct table *out, const struct describe_tables_response_table *table)
+{
+    struct buf json = {0};
+    buf_put_u8(&json, '[');
+    for (int32_t i = 0; i < table->notes.count; i++) {
+        buf_printf(&json, "%s", i ? ", " : "");
+        printable_put_json(&json, table->notes.items[i]);
+    }
+    buf_put_u8(&json, ']');
+
+    table_json(out, (struct str){(const char *)json.data, (int32_t)json.size});
+    buf_free(&json);
+}
+
+static struct str erasure_text(const struct describe_tables_response_table *table, struct arena *arena)
+{
+    char span[SPAN_TEXT];
+    if (table->erasure_ms < 0)
+        return arena_printf(arena, "no deadline, because %.*s", STR_ARG(table_erasure_obstacle_of(table)));
+    return arena_printf(arena, "within %s of a tombstone", span_print(table->erasure_ms, span));
+}
+
 static void print_details(const struct args *args, const struct describe_tables_response_table *table)
 {
     struct table columns = table_of(args, "column type"),
@@ -183,6 +206,9 @@ static void print_details(const struct args *args, const struct describe_tables_
         (void)putchar('\n');
         table_print(&columns);
     }
+
+    for (int32_t i = 0; i < table->notes.count; i++)
+        (void)printf("%sNote: %.*s\n", i ? "" : "\n", TERMINAL_ARG(table->notes.items[i]));
 
     for (int32_t i = 0; i < table->gaps.count; i++) {
         const struct describe_tables_response_gap *gap = &table->gaps.items[i];
@@ -214,17 +240,24 @@ static void print_table(struct session *session, const struct describe_tables_re
 {
     bool is_json = arg_json(session->args);
     struct table out = table_of(
-        session->args, is_json ? SUMMARY " location metadata columns gap_ranges duckdb pyiceberg spark"
-                               : SUMMARY " location");
+        session->args, is_json ? SUMMARY " location mode erasure_ms erasure_obstacle notes metadata columns "
+                                         "gap_ranges duckdb pyiceberg spark"
+                               : SUMMARY " location mode erasure");
     out.tall = true;
     put_summary(&out, table);
     table_text(&out, table->location);
+    table_text(&out, str_of(table_mode_name(table->mode)));
 
     if (is_json) {
+        table_int_if(&out, table->erasure_ms >= 0, table->erasure_ms);
+        table_text(&out, table_erasure_obstacle_of(table));
+        put_json_notes(&out, table);
         table_text(&out, table_metadata_url(table, &session->arena));
         put_json_details(&out, table);
         for (int reader = 0; reader < TABLE_READERS; reader++)
             table_text(&out, table_reader_lines(table, (enum table_reader)reader, catalog, &session->arena));
+    } else {
+        table_text(&out, erasure_text(table, &session->arena));
     }
     table_print(&out);
     if (is_json)

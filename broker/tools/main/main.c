@@ -85,7 +85,7 @@ const struct command commands[] = {
      "Bring a deleted topic back with its records, configs and group offsets"},
     {"table list", cli_table_list, "", "List the Iceberg tables, with their rows, lag and gaps"},
     {"table describe", cli_table_describe, "TOPIC [--id ID]",
-     "Show a table's columns and gaps, and the lines that query it in DuckDB, PyIceberg and Spark"},
+     "Show a table's columns, gaps and deadline of erasure, and the lines for DuckDB, PyIceberg and Spark"},
     {"table drop", cli_table_drop, "TOPIC [--id ID] [--keep-files] [--yes]",
      "Delete the files of a table that is no longer written"},
     {"schema list", cli_schema_list, "[SUBJECT]",

@@ -7,6 +7,8 @@ import subprocess
 import pytest
 from support.backup_tools import backup_settings, delete_records
 from support.cluster import GUARD_S, wait_for
+from support.http_api import Api
+from support.registry_tools import Registry
 from support.restoring import TIERED, lose, refusal, restore, values_of, wait_for_cut, write
 from support.tables import (
     ENABLED,
@@ -87,6 +89,29 @@ def test_the_newest_schema_names_a_column_in_any_order_of_records(clusters, tmp_
         table = wait_for_rows(cluster, "t", rows)
 
     assert table["columns"][-2:] == [{"name": "_error", "type": "string"}, {"name": "new", "type": "long"}]
+
+
+def test_every_report_says_where_the_older_values_of_a_field_are(clusters, tmp_path):
+    cluster = clusters(1, start=False, admin_access="full", **table_settings(tmp_path))
+    cluster.nodes[1].start(schema_registry_listeners=f"http://{cluster.nodes[1].host}:8081")
+    cluster.wait_ready()
+    cluster.create("t", **ENABLED)
+    registry, names = Registry(cluster.nodes[1].host), ["a", "b", "c", "d", "e"]
+    registry.wait_ready()
+    registry.ok("PUT", "/config", {"compatibility": "NONE"})
+    for rows, (kind, value) in enumerate([("long", 7), ("boolean", True)], 1):
+        registry.register("t-value", json.dumps({"type": "record", "name": "R", "fields": [{"name": name, "type": kind} for name in names]}))
+        cluster.cairn("produce", "t", "--value-subject", "t-value", text=json.dumps(dict.fromkeys(names, value)))
+        notes = wait_for_rows(cluster, "t", rows)["notes"]
+
+    assert sorted(note.split()[2] for note in notes) == names
+    assert "Note: " + notes[-1] in cluster.cairn("table", "describe", "t")
+    doctor = cluster.run("doctor")
+    assert doctor.returncode == 0 and "table t: " + notes[0] in doctor.stderr
+
+    api = Api(cluster.nodes[1])
+    assert api.get("/v1/tables/t")["tables"][0]["notes"] == notes
+    assert api.get("/v1/tables")["tables"][0]["notes"] == [*notes[:3], "Notes that are not shown here: 2."]
 
 
 def test_small_files_are_merged_and_then_deleted(single):

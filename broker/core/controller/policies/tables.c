@@ -99,8 +99,8 @@ static const char *why_no_table(const struct controller *controller, struct str 
     return NULL;
 }
 
-static int16_t check_configs(const struct controller *controller, const struct next_topic *next,
-                             struct buf *why)
+static int16_t check_enabling(const struct controller *controller, const struct next_topic *next,
+                              struct buf *why)
 {
     if (!str_is_any_case(next_topic_config(next, TABLE_ENABLE), "true") ||
         topic_wants_table(controller->image, next->name))
@@ -115,6 +115,71 @@ static int16_t check_configs(const struct controller *controller, const struct n
     if (reason)
         buf_printf(why, TABLE_ENABLE ": %s", reason);
     return reason ? KE_INVALID_CONFIG : KE_NONE;
+}
+
+static bool image_has_table_modes(const struct image *image)
+{
+    return image_feature(image, CAIRN_FEATURE) >= CAIRN_JOURNAL;
+}
+
+static const char *why_no_upserts(const struct next_topic *next)
+{
+    struct str retention = next_topic_config(next, TABLE_RETENTION);
+
+    if (!image_has_table_modes(next->image))
+        return "Upserts need " CAIRN_FEATURE " 9. Upgrade all nodes first.";
+    if (str_is_any_case(next_topic_config(next, TABLE_UPSERT), "false"))
+        return TABLE_ENVELOPE "=debezium implies upserts. Set " TABLE_UPSERT "=true too.";
+    if (retention.size > 0 && config_number(retention) != -1)
+        return "A table with upserts keeps a key's row until its tombstone. Set " TABLE_RETENTION "=-1.";
+    return NULL;
+}
+
+static void put_way_to_mode(const struct next_topic *next, const struct table_record *table,
+                            enum table_mode mode, struct buf *why)
+{
+    static const char *const CONFIGS[TABLE_MODES] = {
+        [TABLE_APPENDS] = TABLE_UPSERT "=false " TABLE_ENVELOPE "=none",
+        [TABLE_UPSERTS] = TABLE_UPSERT "=true " TABLE_ENVELOPE "=none " TABLE_RETENTION "=-1",
+        [TABLE_UPSERTS_DEBEZIUM] = TABLE_UPSERT "=true " TABLE_ENVELOPE "=debezium " TABLE_RETENTION "=-1"};
+    struct str name = next->new_name;
+    char id[UUID_TEXT];
+
+    buf_printf(why, "%s and %s cannot change while the topic's table has rows. ", TABLE_UPSERT,
+               TABLE_ENVELOPE);
+    buf_printf(why, "To delete the table, and begin one from the records that the topic still has, run `");
+    buf_printf(why, "cairn config set --topic %.*s " TABLE_ENABLE "=false && ", STR_ARG(name));
+    buf_printf(why, "cairn table drop %.*s --id %s && ", STR_ARG(name), uuid_print(table->id, id));
+    buf_printf(why, "cairn config set --topic %.*s " TABLE_ENABLE "=true %s`.", STR_ARG(name), CONFIGS[mode]);
+}
+
+static int16_t check_mode(const struct next_topic *next, struct buf *why)
+{
+    enum table_mode mode =
+        table_mode_of(next_topic_config(next, TABLE_UPSERT), next_topic_config(next, TABLE_ENVELOPE));
+    const char *reason = mode == TABLE_APPENDS ? NULL : why_no_upserts(next);
+    if (reason) {
+        buf_printf(why, "%s", reason);
+        return KE_INVALID_CONFIG;
+    }
+
+    const struct topic *topic = image_any_topic(next->image, next->name);
+    struct table_record table;
+    bool is_changed =
+        next->action != TOPIC_CREATE && topic && mode != topic_table_mode(next->image, next->name);
+    if (!is_changed || !image_current_table(next->image, topic->id, &table) ||
+        !table_has_fixed_mode(&table) || table_modes_are_alike(mode, table.commit.mode))
+        return KE_NONE;
+
+    put_way_to_mode(next, &table, mode, why);
+    return KE_INVALID_CONFIG;
+}
+
+static int16_t check_configs(const struct controller *controller, const struct next_topic *next,
+                             struct buf *why)
+{
+    int16_t error = check_enabling(controller, next, why);
+    return error ? error : check_mode(next, why);
 }
 
 static void add_missing_table(struct controller *controller, struct str topic)
@@ -223,6 +288,20 @@ static void set_positions(struct controller *controller, const struct update_tab
     buf_free(&list);
 }
 
+static int16_t check_committed_mode(const struct image *image, const struct table_record *table,
+                                    const struct update_table_request *request)
+{
+    if (request->mode < TABLE_APPENDS || request->mode >= TABLE_MODES)
+        return KE_INVALID_REQUEST;
+    if (request->mode != TABLE_APPENDS && !image_has_table_modes(image))
+        return KE_UNSUPPORTED_VERSION;
+
+    /* The configs may have changed while the first files were written. */
+    bool fixes_mode = !table_has_fixed_mode(table) && request->files > 0;
+    enum table_mode wanted = topic_table_mode(image, table_name_of(image, table));
+    return fixes_mode && !table_modes_are_alike(request->mode, wanted) ? KE_INVALID_CONFIG : KE_NONE;
+}
+
 int16_t controller_update_table(struct controller *controller, const struct update_table_request *request)
 {
     const struct meta_broker *broker = image_broker(controller->image, request->broker_id);
@@ -251,6 +330,10 @@ int16_t controller_update_table(struct controller *controller, const struct upda
             return KE_INVALID_UPDATE_VERSION;
     }
 
+    int16_t error = check_committed_mode(controller->image, &table, request);
+    if (error)
+        return error;
+
     if (!is_held(controller, &table))
         table.owned_offset = controller->image->next_offset;
     table.commit = (struct table_commit){.sequence = request->sequence,
@@ -262,7 +345,8 @@ int16_t controller_update_table(struct controller *controller, const struct upda
                                          .bytes = request->bytes,
                                          .gaps = request->gaps,
                                          .gap_ms = request->gap_ms,
-                                         .url_crc = request->url_crc};
+                                         .url_crc = request->url_crc,
+                                         .mode = (enum table_mode)request->mode};
     if (!image_table_claim(controller->image).number)
         make_claim(controller, &(struct table_claim){0}, request->claim_period_ms);
     set_record(controller, table.id, &table);
@@ -392,8 +476,19 @@ struct str controller_drop_topic_table(struct controller *controller, const stru
     return text;
 }
 
+/* Release 1.2.0 would append to a topic's table whatever its configs say. */
 static int32_t level_in_use(const struct image *image)
 {
+    const struct topic *topic;
+    struct table_record table;
+
+    for (size_t at = 0; image_next_table(image, &at, &table);)
+        if (table.commit.mode != TABLE_APPENDS)
+            return CAIRN_JOURNAL;
+    for (size_t at = 0; map_next(&image->topics, &at, (void *)&topic);)
+        if (topic_table_mode(image, str_of(topic->name)) != TABLE_APPENDS)
+            return CAIRN_JOURNAL;
+
     return image_table_count(image) > 0 ? CAIRN_NODE_CHECKS : 0;
 }
 

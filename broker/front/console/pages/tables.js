@@ -1,6 +1,6 @@
 // The Iceberg tables of topics.
 import { h } from "../lib/dom.js";
-import { UNKNOWN, bytes, dateTime, plural, seconds, sentence, whole } from "../lib/format.js";
+import { UNKNOWN, bytes, dateTime, duration, plural, seconds, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { cairnCommand } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
@@ -10,6 +10,12 @@ const GAP_REASONS = {
     deleted: "Deleted before the table had them",
     truncated: "In the table, but lost by the topic; the offsets may repeat",
     unreadable: "The batch cannot be decompressed",
+};
+
+const MODES = {
+    append: "A row for each record",
+    upsert: "The latest row of each key",
+    debezium: "The latest row of each key, from Debezium's events",
 };
 
 /** @param {Api.Table} table */
@@ -31,6 +37,11 @@ function committedOf({ committedMs }) {
     return committedMs === null ? "Never" : dateTime(committedMs);
 }
 
+/** @param {Api.Table} table */
+function erasureOf({ erasureMs, erasureObstacle }) {
+    return erasureMs === null ? `No deadline, because ${erasureObstacle}` : `About ${duration(erasureMs)} after a tombstone`;
+}
+
 /** @param {Api.Table[]} tables */
 function tableList(tables) {
     return pagedTable({
@@ -42,6 +53,7 @@ function tableList(tables) {
         columns: [
             { title: "Table", kind: "name", cell: table => link(["tables", table.name], table.name) },
             { title: "Status", cell: table => [statusOf(table), " ", table.gapCount > 0 && badge(plural(table.gapCount, "gap"), "warn")] },
+            { title: "Mode", kind: "wide", cell: table => [sentence(table.mode), " ", table.notes.length > 0 && badge("Notes")] },
             { title: "Rows", kind: "number", cell: table => whole(table.rows) },
             { title: "Size", kind: "number wide", cell: table => bytes(table.bytes) },
             { title: "Lag", kind: "number", cell: lagOf },
@@ -90,12 +102,15 @@ function columnsCard({ id, columns = [] }) {
 function tableCards(table) {
     return h("div", { key: table.id },
         table.problem && notice("warn", table.problem),
+        table.notes.map(note => notice("info", note)),
         card({ title: `Table ${table.id}`, actions: statusOf(table) }, facts([
             ["Location", h("span.mono", null, table.location ?? UNKNOWN)],
+            ["Mode", MODES[table.mode]],
             ["Rows", whole(table.rows)],
             ["Files", `${whole(table.files)}, ${bytes(table.bytes)}`],
             ["Last commit", committedOf(table)],
             ["Lag", lagOf(table)],
+            ["Erasure", erasureOf(table)],
         ])),
         gapsCard(table),
         columnsCard(table),
