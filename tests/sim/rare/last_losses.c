@@ -87,10 +87,10 @@ static bool has_plan_topic(const struct world *world, const struct partition *pa
     return plan_has_topic(partition->topic) && history && strcmp(history->topic, partition->topic) == 0;
 }
 
-typedef VEC(struct inode *) file_list;
+typedef VEC(struct inode *) inode_list;
 
 /* The segments that begin with a whole batch. */
-static void list_segments(const struct inode *dir, file_list *files)
+static void list_segments(const struct inode *dir, inode_list *files)
 {
     struct inode *inode;
     struct str name;
@@ -114,7 +114,7 @@ static void corrupt_earlier(const struct victim *victim, struct remains *remains
 {
     struct world *world = victim->machine->world;
     struct record_batch batch;
-    file_list files = {0};
+    inode_list files = {0};
     list_segments(victim_dir(victim), &files);
     struct inode *file =
         files.count && rare_draw(world, 4) ? files.items[rare_draw(world, files.count)] : NULL;
