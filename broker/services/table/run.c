@@ -178,8 +178,6 @@ static void begin_commit(struct table_run *run)
     commit_free(commit);
     *commit =
         (struct next_commit){.access = &run->access, .limits = run->tables->limits, .ages = run_ages(run)};
-    if (strncmp(run->access.store->url, "file:", strlen("file:")) != 0)
-        commit->limits.skipped_size = REMOTE_SKIPPED_SIZE;
 
     if (run->loaded) {
         commit->state = *run->loaded->state;

@@ -330,6 +330,8 @@ struct tables *tables_new(const struct tables *wired)
 
     if (!store_config_locate_tables(tables->runtime->config, &location, &ignored))
         store_location_put_url(&location, &tables->url);
+    if (str_find(buf_text(&tables->url), "file:") != 0)
+        tables->limits.skipped_size = REMOTE_SKIPPED_SIZE;
     tables->url_crc = crc32c(0, tables->url.data, tables->url.size);
     buf_free(&ignored);
     return tables;
