@@ -310,7 +310,7 @@ enum bug {
     BUG_UPSERT_MISSES_KEYS, /* W8 with only,tables,upserts: only the newest keys are looked up. */
     BUG_UPSERT_REVIVES, /* W8 with only,tables,upserts: a rewrite keeps the rows that were deleted last. */
     BUG_UPSERT_LOSES_TRACK,  /* W8 with only,tables,upserts: the key index is not told of a rewrite. */
-    BUG_UPSERT_NEVER_ERASES, /* W9 with only,tables,upserts: a deleted row stays in its file. */
+    BUG_UPSERT_NEVER_ERASES, /* W9 with only,upserts,compaction: a deleted row stays in its file. */
 
     BUG_BACKUP_OVERTAKEN,   /* D5 with only,backup,retention: retention waits for no upload. */
     BUG_TABLE_OVERTAKEN,    /* D5 with only,tables,retention: a follower's retention waits for no table. */

@@ -74,6 +74,8 @@ static const struct {
     [WITH_LOST_TAILS] = {"lost-tails", 80, BIT(RARE_PATHS)},
     [WITH_REWRITTEN_BATCHES] = {"rewritten-batches", 40, BIT(RARE_PATHS)},
     [WITH_GUARDS] = {"guards", 50, BIT(RARE_PATHS)},
+    [WITH_UPSERTS] = {"upserts", 50, BIT(TABLES)},
+    [WITH_TABLE_SCHEMAS] = {"table-schemas", 50, BIT(TABLES)},
 };
 
 /* These features only make others meet, which by their own chances would seldom be in one seed. */
@@ -84,7 +86,8 @@ static const struct {
     {WITH_BUSY_TOPICS, WITH_TOPIC_DELETION, 100}, {WITH_BUSY_TOPICS, WITH_UNDELETE, 60},
     {WITH_BUSY_TOPICS, WITH_TRANSACTIONS, 50},    {WITH_BUSY_TOPICS, WITH_GROUPS, 30},
     {WITH_GROUP_ADMIN, WITH_GROUPS, 30},          {WITH_INTERRUPTED_COMMITS, WITH_REASSIGNMENT, 25},
-    {WITH_INTERRUPTED_COMMITS, WITH_DISKS, 35},
+    {WITH_INTERRUPTED_COMMITS, WITH_DISKS, 35},   {WITH_UPSERTS, WITH_COMPACTION, 50},
+    {WITH_TABLE_SCHEMAS, WITH_SCHEMAS, 60},
 };
 
 /* A seed that draws both sides of a row keeps one, unless FEATURES names both. */
@@ -98,6 +101,7 @@ static const struct {
          BIT(FULL_DISKS) | BIT(UNCLEAN_ELECTIONS) | BIT(SCRIPTED_FAULTS) | BIT(DISK_ERRORS) |
          BIT(LOST_FILES) | BIT(FAULTY_SOURCE) | BIT(BROKEN_LOGS) | BIT(LOST_TAILS) | BIT(GUARDS),
      true},
+    {BIT(VERSION_CHANGES), BIT(UPSERTS) | BIT(TABLE_SCHEMAS), true},
 };
 
 /* ---- drawing ---- */
@@ -120,6 +124,8 @@ static const uint64_t chosen_streams[SIM_FEATURES] = {
     [WITH_LOST_TAILS] = 0x7a7e009,
     [WITH_REWRITTEN_BATCHES] = 0x7a7e00a,
     [WITH_GUARDS] = 0x7a7e00b,
+    [WITH_UPSERTS] = 0x7ab1e001,
+    [WITH_TABLE_SCHEMAS] = 0x7ab1e002,
 };
 
 static uint64_t with_whole(int feature)
@@ -197,7 +203,7 @@ uint64_t features_draw(struct prng *prng)
 
     read_variable(&forced, &banned);
     drawn = (drawn & ~banned) | forced;
-    drawn |= draw_companions(drawn, (struct prng){prng->state ^ 0xc0a9a2105}) & ~banned;
+    drawn |= draw_companions(without_lone_parts(drawn), (struct prng){prng->state ^ 0xc0a9a2105}) & ~banned;
     drawn = without_lone_parts(drawn);
 
     uint64_t coins = prng_next(prng);

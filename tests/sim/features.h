@@ -72,6 +72,8 @@ enum sim_feature {
     WITH_LOST_TAILS,
     WITH_REWRITTEN_BATCHES,
     WITH_GUARDS,
+    WITH_UPSERTS,
+    WITH_TABLE_SCHEMAS,
     SIM_FEATURES,
 };
 

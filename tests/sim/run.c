@@ -347,6 +347,7 @@ static void run_plan(struct world *world, const struct trial *trial)
     if (slowness_measure(world))
         get_well(world);
     backup_catch_up(world, get_well);
+    table_await_erasure(world, get_well);
     if (unclean_ending(world))
         get_well(world);
     if (world->plan.controllers > 1 && !scenario && world_draw(world, 4) == 0) {

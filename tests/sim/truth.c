@@ -232,6 +232,7 @@ static void extend(struct world *world, struct history *history, int64_t start_o
     if (history != &world->truth->metadata)
         searcher_note(world, history, batch);
     takings_committed(world, history, batch);
+    table_note_batch(world, history, batch);
     markers_note(world, history, batch);
     node_acks_note(world, history, batch);
     if (batch->attributes & BATCH_TRANSACTIONAL)

@@ -14,6 +14,7 @@
 #include "tests/sim/rare/rare.h"
 #include "tests/sim/replica/acks1.h"
 #include "tests/sim/share/waits.h"
+#include "tests/sim/table/table_records.h"
 #include "tests/sim/tier/tier.h"
 
 #include <stdio.h>
@@ -400,14 +401,18 @@ static void write_batch(struct writer *writer, struct lane *lane)
         int size = snprintf(value, 60, "%s %llu", writer->client.process.machine->host,
                             (unsigned long long)writer->written++);
         value[size] = ' ';
-        int key_size = snprintf(key, sizeof key, "k%d", plan->compact ? draw_key(world) : 0);
+        int key_number = plan->compact || plan_has(plan, WITH_UPSERTS) ? draw_key(world) : 0;
+        int key_size = snprintf(key, sizeof key, "k%d", key_number);
         size += 1 + (int)world_draw(world, (uint64_t)plan->record_max);
         /* The first record has a value, which tells the batch from all others. */
         if (i > 0 && plan->tombstone_percent && world_chance(world, 10 * plan->tombstone_percent))
             size = -1;
-        batch_add(&batch, &(struct record_data){.timestamp = waits_timestamp(world, wall),
-                                                .key = {(const uint8_t *)key, plan->compact ? key_size : -1},
-                                                .value = {(uint8_t *)value, size}});
+
+        struct record_data record = {.timestamp = waits_timestamp(world, wall),
+                                     .key = {(const uint8_t *)key, plan->compact ? key_size : -1},
+                                     .value = {(uint8_t *)value, size}};
+        table_change_record(world, lane->known, key_number, i == 0, &record);
+        batch_add(&batch, &record);
     }
     struct entry *entry = mem_zalloc(sizeof *entry);
     entry->sequence = writer->idempotent ? lane->next_sequence : -1;

@@ -1,11 +1,12 @@
 /*
- * table.h - Iceberg tables: an admin client that switches and drops them, and what must hold (W1 to W7).
+ * table.h - Iceberg tables: an admin client that switches and drops them, and what must hold (W1 to W9).
  *
  * The plan's topics, mirrored ones and that of unclean.h have tables, in a second store like that of store.h.
  * Each commit is checked when its metadata record is committed. The checkers find a snapshot's files as a
  * reader does, from its manifest list, and read each row's partition and offset from them.
  *
- * Records have no schemas. iceberg.retention.ms is at least an hour, so the nodes take it for microseconds.
+ * With upserts or table-schemas the plan's topics have the records of table_records.h, and each metadata.json
+ * is read too. iceberg.retention.ms is at least an hour, so the nodes take it for microseconds.
  */
 #ifndef TESTS_SIM_TABLE_H
 #define TESTS_SIM_TABLE_H
@@ -15,26 +16,39 @@
 #include "common/store.h"
 #include "tests/sim/mirror/mirror.h"
 #include "tests/sim/node/moves.h"
+#include "tests/sim/table/table_files.h"
+#include "tests/sim/table/table_records.h"
 
 struct table_row {
     int32_t partition;
     int64_t offset;
+    int64_t time_ms;          /* The retention counts from this time. */
+    int64_t deleted_sequence; /* Of the last commit whose delete files have named it. */
 };
 
 struct table_rows {
     VEC(struct table_row) list;
-    int64_t newest_ms; /* The retention counts from this time. */
+};
+
+struct deleted_row {
+    struct named_object *file;
+    int64_t pos;
 };
 
 struct named_object { /* One that a commit has named. */
     char *key;
     int64_t first_sequence, last_sequence; /* Of the commits that need it. */
-    struct table_rows rows;
+    struct table_rows rows;                /* Of a data file. */
+    VEC(struct deleted_row) deletes;       /* Of a delete file. */
+    VEC(struct named_object *) members;    /* Of a manifest list: its manifests and their files. */
+    int64_t listed_sequence;               /* Of a data file, by its entry in the manifest. */
+    uint32_t schema_crc;                   /* Of the last schema that it was read with. */
 };
 
 struct checked_commit {
     int64_t nonce;
-    int64_t oldest_sequence; /* Of the snapshots that it keeps. */
+    int64_t oldest_sequence;         /* Of the snapshots that it keeps. */
+    const struct named_object *list; /* Of its current snapshot. */
 };
 
 struct checked_table {
@@ -48,8 +62,17 @@ struct checked_table {
 
     struct arena arena;
     const struct table_state *state;  /* Of the last commit, in the arena. NULL: there was none. */
-    VEC(struct named_object *) files; /* Of its current snapshot. */
+    VEC(struct named_object *) files; /* The data files of its current snapshot. */
+
+    struct map keys;         /* See table_upserts.c. */
+    bool has_unseen_records; /* It has passed offsets that the checkers had not seen, so `keys` is incomplete.
+                              */
 };
+
+static inline bool table_row_is_live(const struct checked_table *table, const struct table_row *row)
+{
+    return row->deleted_sequence != table->record.commit.sequence;
+}
 
 struct table_truth {
     struct move_watch move;
@@ -58,6 +81,7 @@ struct table_truth {
     struct map objects; /* Key -> struct named_object. */
     struct prng prng;   /* Of the admin client. */
     struct timer change;
+    struct table_records *records; /* NULL: the seed has neither upserts nor table-schemas. */
 
     char claim_key[STORE_KEY_MAX];  /* The last one that was put. */
     bool has_other_copy;            /* The store has got a claim that the cluster has not made... */
@@ -77,6 +101,7 @@ void table_on_metadata(struct world *world, const struct meta_record *record);
 void table_on_object(struct world *world, const char *key, const struct buf *bytes, int machine);
 void table_check_restored(const struct world *world, const struct image *restored);
 
+bool table_hold_may_last(const struct world *world); /* Beyond the run. It counts as an exception. */
 bool tables_are_well(const struct world *world, struct buf *why); /* All have caught up, and are published. */
 int64_t tables_position_sum(const struct world *world);           /* A measure of progress. */
 
@@ -102,23 +127,41 @@ void table_check_dropping(const struct world *world, const struct checked_table 
 void table_check_held(const struct world *world, const struct checked_table *table, const char *key,
                       struct object_name name); /* It is removed. */
 
-/* ---- table_files.c ---- */
+/* ---- table_snapshots.c ---- */
 
-typedef VEC(const char *) table_keys;
-
-/* Appends the keys that a manifest list or a manifest names. */
-void table_read_keys(const struct buf *avro, struct arena *arena, table_keys *keys);
-bool table_read_rows(const struct buf *parquet, struct table_rows *rows); /* false: the file is malformed. */
+/* The commit in `table->record` names this object. */
+struct named_object *table_need(struct world *world, const struct checked_table *table,
+                                struct object_name name);
+/* Reads the commit's current snapshot, and checks its rows. Returns its manifest list. */
+const struct named_object *table_check_snapshot(struct world *world, struct checked_table *table,
+                                                const struct table_state *state);
+void table_read_rows(const struct world *world, const char *key, struct table_rows *rows);
 
 /* ---- table_rows.c ---- */
 
 /* These compare a commit with `table->state`, the one before it. */
-void table_check_appended(struct world *world, const struct checked_table *table,
-                          const struct table_state *next, const struct table_rows *added);
+void table_check_appended(struct world *world, struct checked_table *table, const struct table_state *next,
+                          const struct table_rows *added);
 void table_check_replaced(const struct world *world, const struct checked_table *table,
-                          struct table_rows *removed, struct table_rows *added);
+                          struct table_rows *removed, struct table_rows *added); /* It sorts both. */
 void table_check_expired(const struct world *world, const struct checked_table *table,
                          const struct table_rows *removed);
+int table_compare_rows(const void *one, const void *other);
+bool table_clock_may_be_back(const struct world *world); /* It counts as an exception. */
+
+/* ---- table_upserts.c ---- */
+
+/* The commit passes this record. Unless `is_certain`, it is a tombstone that compaction may have removed. */
+void table_map_take(struct checked_table *table, struct table_row at, const struct sent_record *sent,
+                    bool is_certain);
+void table_map_free(struct checked_table *table);
+void table_check_live_rows(struct world *world, struct checked_table *table);
+void table_await_erasure(struct world *world, void (*get_well)(struct world *world));
+
+/* ---- table_values.c ---- */
+
+void table_check_published(struct world *world, const struct checked_table *table,
+                           const struct checked_commit *commit, const struct buf *metadata);
 
 /* ---- table_mirrored.c ---- */
 
@@ -131,6 +174,7 @@ int64_t table_mirrored_next(const struct source_partition *source, int64_t offse
 void table_admin_begin(struct world *world);
 void table_admin_switch(struct table_truth *self, const char *topic, const char *value);
 void table_admin_drop(struct table_truth *self, const struct table_record *record);
+void table_admin_send(struct world *world, const struct call *call, const void *request); /* To any broker. */
 void table_admin_add_configs(const struct plan *plan, struct arena *arena,
                              struct create_topics_request_topic *topic);
 

@@ -1,4 +1,5 @@
 /* table_admin.c - the admin client switches tables on and off, and drops them; see table.h. */
+#include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/settings.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
@@ -19,9 +20,36 @@ int64_t wrapped_setting(const struct settings *settings, struct str topic, const
     return value > 0 && strcmp(name, TABLE_RETENTION) == 0 ? value / US_PER_MS : value;
 }
 
-static struct str retention_of(const struct table_plan *plan, struct arena *arena)
+enum { CONFIGS_MAX = 5 };
+
+struct table_configs {
+    struct create_topics_request_config items[CONFIGS_MAX];
+    int32_t count;
+};
+
+static void add_config(struct table_configs *configs, const char *name, struct str value)
 {
-    return arena_printf(arena, "%d", plan->retention_ms < 0 ? -1 : plan->retention_ms * US_PER_MS);
+    configs->items[configs->count++] = (struct create_topics_request_config){str_of(name), value};
+}
+
+static struct table_configs configs_of(const struct plan *plan, const char *topic, const char *enable,
+                                       struct arena *arena)
+{
+    const struct table_plan *tables = &plan->tables;
+    bool has_upserts = plan_has(plan, WITH_UPSERTS) && plan_has_topic(topic);
+    bool keeps_rows = has_upserts || tables->retention_ms < 0;
+    struct table_configs configs = {0};
+
+    add_config(&configs, TABLE_ENABLE, str_of(enable));
+    add_config(&configs, TABLE_SNAPSHOT_RETENTION, arena_printf(arena, "%d", tables->snapshot_ms));
+    add_config(&configs, TABLE_RETENTION,
+               arena_printf(arena, "%d", keeps_rows ? -1 : tables->retention_ms * US_PER_MS));
+
+    if (has_upserts)
+        add_config(&configs, TABLE_UPSERT, STR("true"));
+    if (has_upserts && tables->erasure_ms)
+        add_config(&configs, "max.compaction.lag.ms", arena_printf(arena, "%d", tables->erasure_ms));
+    return configs;
 }
 
 void table_admin_add_configs(const struct plan *plan, struct arena *arena,
@@ -30,18 +58,16 @@ void table_admin_add_configs(const struct plan *plan, struct arena *arena,
     if (!plan->tables.at_creation)
         return;
 
-    *state_add(arena, &topic->configs) =
-        (struct create_topics_request_config){STR(TABLE_ENABLE), STR("true")};
-    *state_add(arena, &topic->configs) = (struct create_topics_request_config){
-        STR(TABLE_SNAPSHOT_RETENTION), arena_printf(arena, "%d", plan->tables.snapshot_ms)};
-    *state_add(arena, &topic->configs) =
-        (struct create_topics_request_config){STR(TABLE_RETENTION), retention_of(&plan->tables, arena)};
+    const struct table_configs configs = configs_of(plan, topic->name.data, "true", arena);
+    for (int32_t i = 0; i < configs.count; i++)
+        *state_add(arena, &topic->configs) = configs.items[i];
 }
 
 /* ---- requests ---- */
 
-static void send_request(struct table_truth *self, const struct call *call, const void *request)
+void table_admin_send(struct world *world, const struct call *call, const void *request)
 {
+    struct table_truth *self = world->truth->tables;
     struct client *client = client_admin(self->world);
     const struct plan *plan = &self->world->plan;
     int32_t node = plan->nodes - (int32_t)prng_below(&self->prng, (uint64_t)plan->brokers);
@@ -65,18 +91,18 @@ static void on_switched(void *context, enum err err, void *body, struct arena *a
 void table_admin_switch(struct table_truth *self, const char *topic, const char *value)
 {
     struct arena arena = {0};
-    struct incremental_alter_configs_request_config configs[] = {
-        {STR(TABLE_ENABLE), CONFIG_SET, str_of(value)},
-        {STR(TABLE_RETENTION), CONFIG_SET, retention_of(&self->world->plan.tables, &arena)},
-        {STR(TABLE_SNAPSHOT_RETENTION), CONFIG_SET,
-         arena_printf(&arena, "%d", self->world->plan.tables.snapshot_ms)}};
-    struct incremental_alter_configs_request_resource resource = {.resource_type = RESOURCE_TOPIC,
-                                                                  .resource_name = str_of(topic),
-                                                                  .configs = {configs, countof(configs)}};
+    const struct table_configs configs = configs_of(&self->world->plan, topic, value, &arena);
+    struct incremental_alter_configs_request_config changes[CONFIGS_MAX];
+    for (int32_t i = 0; i < configs.count; i++)
+        changes[i] = (struct incremental_alter_configs_request_config){configs.items[i].name, CONFIG_SET,
+                                                                       configs.items[i].value};
 
+    struct incremental_alter_configs_request_resource resource = {
+        .resource_type = RESOURCE_TOPIC, .resource_name = str_of(topic), .configs = {changes, configs.count}};
     world_say(self->world, "admin: " TABLE_ENABLE "=%s for %s", value, topic);
-    send_request(self, &(struct call){on_switched, self->world, API_INCREMENTAL_ALTER_CONFIGS, 1, CALL_MS},
-                 &(struct incremental_alter_configs_request){.resources = {&resource, 1}});
+    table_admin_send(self->world,
+                     &(struct call){on_switched, self->world, API_INCREMENTAL_ALTER_CONFIGS, 1, CALL_MS},
+                     &(struct incremental_alter_configs_request){.resources = {&resource, 1}});
     arena_free(&arena);
 }
 
@@ -93,7 +119,8 @@ void table_admin_drop(struct table_truth *self, const struct table_record *recor
 {
     const struct drop_table_request request = {.name = table_name_of(brokers_image(self->world), record),
                                                .table_id = record->id};
-    send_request(self, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS}, &request);
+    table_admin_send(self->world, &(struct call){on_dropped, self->world, API_DROP_TABLE, 0, CALL_MS},
+                     &request);
 }
 
 static void drop_some(struct table_truth *self)
@@ -111,7 +138,9 @@ static void drop_some(struct table_truth *self)
 static void review_topic(struct table_truth *self, const char *topic, bool switches)
 {
     const struct image *image = brokers_image(self->world);
-    if (!image_topic(image, str_of(topic)))
+    bool awaits_level = plan_has(&self->world->plan, WITH_TABLE_SCHEMAS) &&
+                        image_feature(image, CAIRN_FEATURE) < CAIRN_JOURNAL;
+    if (!image_topic(image, str_of(topic)) || awaits_level)
         return;
 
     if (!topic_wants_table(image, str_of(topic)))

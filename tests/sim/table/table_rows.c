@@ -4,19 +4,23 @@
  *   W1  a commit adds one row for each committed record that its positions pass, and none for a marker or
  *       for an open or aborted transaction. It may begin at the log start offset, and leave out what
  *       compaction has removed. It records all other missing or lost records as gaps, and each gap has a
- *       cause. A merge changes no row, and only iceberg.retention.ms removes any
+ *       cause. A merge or a conversion changes no row, and only iceberg.retention.ms removes any
+ *
+ * In an upsert table a tombstone adds no row. The records that a commit passes go into the map of
+ * table_upserts.c.
  */
+#include "common/minmax.h"
+#include "common/sort.h"
 #include "tests/sim/excuses.h"
 #include "tests/sim/replica/unclean.h"
 #include "tests/sim/storage/deletions.h"
 #include "tests/sim/storage/keys.h"
 #include "tests/sim/table/table.h"
 
-#include <stdlib.h>
-
 struct walk { /* Through one partition, from its last position to its next. */
     struct world *world;
-    const struct checked_table *table;
+    struct checked_table *table;
+    bool has_upserts;
     struct place place;
     const struct history *history;         /* NULL: none was seen, or the partition is that of unclean.h. */
     const struct source_partition *source; /* NULL: it was never mirrored. */
@@ -106,9 +110,30 @@ static void check_mirrored_offset(const struct walk *walk, bool has_row)
             walk->offset);
 }
 
+/* Returns whether the record is a tombstone. */
+static bool take_upsert(const struct walk *walk, bool has_row)
+{
+    const struct sent_record *sent = table_sent_record(walk->world, walk->place, walk->offset);
+    bool deletes = sent && sent->value.size < 0;
+    if (deletes && has_row)
+        fail_at(walk, "has a row for a tombstone", walk->offset);
+
+    bool may_be_unread = keys_may_miss(walk->history, walk->offset) ||
+                         (walk->is_leading && is_deleted_below(walk, walk->offset + 1));
+    if (sent && (has_row || deletes))
+        table_map_take(walk->table,
+                       (struct table_row){.partition = walk->place.index, .offset = walk->offset}, sent,
+                       has_row || !may_be_unread);
+    return deletes;
+}
+
 static void check_offset(const struct walk *walk, bool has_row)
 {
     int64_t offset = walk->offset;
+    const struct committed *batch = truth_batch(walk->world, walk->place, offset);
+    bool is_decided = batch && batch->base <= offset && batch->fate != FATE_OPEN;
+    bool is_visible = is_decided && !batch->is_marker && batch->fate == FATE_COMMITTED;
+    bool deletes = is_visible && walk->has_upserts && take_upsert(walk, has_row);
     if (!has_row && walk->is_leading && is_deleted_below(walk, offset + 1))
         return;
 
@@ -117,17 +142,17 @@ static void check_offset(const struct walk *walk, bool has_row)
         return;
     }
 
-    const struct committed *batch = truth_batch(walk->world, walk->place, offset);
-    if (!batch || batch->base > offset || batch->fate == FATE_OPEN) {
-        if (!excused(may_be_unseen(walk), "W1: a leader may have committed unseen records or markers"))
+    if (!is_decided) {
+        if (!excused(may_be_unseen(walk),
+                     "W1: a leader may have committed unseen records or markers (also W8)"))
             fail_at(walk, "passes what is uncommitted or in an open transaction", offset);
+        walk->table->has_unseen_records = true;
         return;
     }
 
-    bool is_visible = !batch->is_marker && batch->fate == FATE_COMMITTED;
     if (has_row && !is_visible)
         fail_at(walk, "has a row for a marker or an aborted record", offset);
-    if (!has_row && is_visible && !keys_may_miss(walk->history, offset))
+    if (!has_row && is_visible && !deletes && !keys_may_miss(walk->history, offset))
         fail_at(walk, "lacks the record", offset);
 }
 
@@ -223,8 +248,8 @@ static void check_partition(struct walk *walk, const struct table_state *next)
         check_one_history(walk, from, to, kept);
 }
 
-void table_check_appended(struct world *world, const struct checked_table *table,
-                          const struct table_state *next, const struct table_rows *added)
+void table_check_appended(struct world *world, struct checked_table *table, const struct table_state *next,
+                          const struct table_rows *added)
 {
     if (table->state && next->positions.count < table->state->positions.count)
         world_fail(world, "W1", "%s has lost the position of a partition", table->prefix);
@@ -234,8 +259,11 @@ void table_check_appended(struct world *world, const struct checked_table *table
 
     const struct source_topic *source = source_topic(world, str_of(table->record.first_name));
     for (int32_t i = 0; i < next->positions.count; i++) {
-        struct walk walk = {
-            .world = world, .table = table, .place = {table->record.topic_id, i}, .added = added};
+        struct walk walk = {.world = world,
+                            .table = table,
+                            .has_upserts = state_has_upserts(next),
+                            .place = {table->record.topic_id, i},
+                            .added = added};
         walk.history = map_get(&world->truth->partitions, &walk.place, sizeof walk.place);
         walk.source = source ? &source->partitions[i] : NULL;
         check_partition(&walk, next);
@@ -245,7 +273,7 @@ void table_check_appended(struct world *world, const struct checked_table *table
         world_exercise(world, WITH_TABLES);
 }
 
-static int compare_rows(const void *one, const void *other)
+int table_compare_rows(const void *one, const void *other)
 {
     const struct table_row *a = one, *b = other;
     if (a->partition != b->partition)
@@ -260,27 +288,34 @@ void table_check_replaced(const struct world *world, const struct checked_table 
     if (added->list.count != count)
         world_fail(world, "W1", "%s replaces %zu rows by %zu", table->prefix, count, added->list.count);
 
-    qsort(removed->list.items, count, sizeof(struct table_row), compare_rows);
-    qsort(added->list.items, count, sizeof(struct table_row), compare_rows);
+    sort_items(removed->list.items, (int64_t)count, sizeof(struct table_row), table_compare_rows);
+    sort_items(added->list.items, (int64_t)count, sizeof(struct table_row), table_compare_rows);
     for (size_t i = 0; i < count; i++)
-        if (compare_rows(&removed->list.items[i], &added->list.items[i]) != 0)
+        if (table_compare_rows(&removed->list.items[i], &added->list.items[i]) != 0)
             world_fail(world, "W1", "a merge in %s changes the row at offset %lld of partition %d",
                        table->prefix, (long long)removed->list.items[i].offset,
                        removed->list.items[i].partition);
 }
 
+bool table_clock_may_be_back(const struct world *world)
+{
+    bool may_be_back = world->plan.faults[FAULT_CLOCK] || world->machines[1].skew_ms < -world->plan.skew_ms;
+    return excused(may_be_back, "W1: a clock may have gone back (also W9)");
+}
+
 void table_check_expired(const struct world *world, const struct checked_table *table,
                          const struct table_rows *removed)
 {
-    int64_t retention_ms = world->plan.tables.retention_ms, latest_ms = 0;
+    int64_t retention_ms = world->plan.tables.retention_ms, latest_ms = 0, newest_ms = 0;
+    for (size_t i = 0; i < removed->list.count; i++)
+        newest_ms = max_of(newest_ms, removed->list.items[i].time_ms);
     for (int i = 1; i <= world->plan.nodes; i++) {
         int64_t wall_ms = world_wall_ms(world) + world->machines[i].skew_ms;
         latest_ms = wall_ms > latest_ms ? wall_ms : latest_ms;
     }
 
-    bool is_early = latest_ms - removed->newest_ms < retention_ms;
-    bool may_be_back = world->plan.faults[FAULT_CLOCK] || world->machines[1].skew_ms < -world->plan.skew_ms;
-    if (retention_ms < 0 || (is_early && !excused(may_be_back, "W1: a clock may have gone back")))
+    bool is_early = latest_ms - newest_ms < retention_ms;
+    if (retention_ms < 0 || (is_early && !table_clock_may_be_back(world)))
         world_fail(world, "W1", "%s drops rows that are %lld ms old", table->prefix,
-                   (long long)(latest_ms - removed->newest_ms));
+                   (long long)(latest_ms - newest_ms));
 }

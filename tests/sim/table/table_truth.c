@@ -19,10 +19,6 @@
 
 #include <stdio.h>
 
-struct full_key {
-    char text[STORE_KEY_MAX];
-};
-
 void table_truth_begin(struct world *world)
 {
     if (!world->plan.tables.seed)
@@ -32,6 +28,7 @@ void table_truth_begin(struct world *world)
     world->truth->tables->world = world;
     table_store_begin(world);
     table_admin_begin(world);
+    table_records_begin(world);
 }
 
 void table_truth_end(struct world *world)
@@ -45,17 +42,21 @@ void table_truth_end(struct world *world)
     for (size_t at = 0; map_next(&self->tables, &at, (void *)&table);) {
         vec_free(&table->commits);
         mem_free((void *)table->files.items);
+        table_map_free(table);
         arena_free(&table->arena);
         mem_free(table);
     }
     for (size_t at = 0; map_next(&self->objects, &at, (void *)&object);) {
         vec_free(&object->rows.list);
+        vec_free(&object->deletes);
+        mem_free((void *)object->members.items);
         mem_free(object->key);
         mem_free(object);
     }
 
     map_free(&self->tables);
     map_free(&self->objects);
+    table_records_end(world);
     table_store_end(world);
     mem_free(self);
 }
@@ -63,136 +64,6 @@ void table_truth_end(struct world *world)
 static struct checked_table *find_table(const struct world *world, struct uuid id)
 {
     return map_get(&world->truth->tables->tables, &id, sizeof id);
-}
-
-static struct full_key key_of(const struct checked_table *table, struct object_name name)
-{
-    struct full_key key;
-    text_join(key.text, sizeof key.text, str_of(table->prefix), object_key_of(name).text);
-    return key;
-}
-
-/* ---- W3: what a commit needs ---- */
-
-static struct named_object *need(struct world *world, const struct checked_table *table, const char *key)
-{
-    struct map *objects = &world->truth->tables->objects;
-    struct named_object *object = map_get_str(objects, str_of(key));
-    if (!object && (!table_store_peek(world, key) || !strstr(key, table->prefix)))
-        world_fail(world, "W3", "commit %lld of %s names %s, which that table does not have",
-                   (long long)table->record.commit.sequence, table->prefix, key);
-
-    if (!object) {
-        object = mem_zalloc(sizeof *object);
-        object->key = mem_copy_str(str_of(key));
-        object->first_sequence = table->record.commit.sequence;
-        map_put_str(objects, str_of(key), object);
-    }
-    object->last_sequence = table->record.commit.sequence;
-    return object;
-}
-
-static const struct buf *need_bytes(struct world *world, const struct checked_table *table, const char *key)
-{
-    const struct buf *bytes = table_store_peek(world, need(world, table, key)->key);
-    if (!bytes)
-        world_fail(world, "W3", "a commit names %s, which has been removed", key);
-    return bytes;
-}
-
-static void list_files(struct world *world, const struct checked_table *table,
-                       const struct table_state *state, struct arena *arena, table_keys *files)
-{
-    const struct table_state_snapshot *current = &state->snapshots.items[state->snapshots.count - 1];
-    struct object_name list = {OBJECT_MANIFEST_LIST, current->sequence, current->id, 0};
-    table_keys manifests = {0};
-
-    table_read_keys(need_bytes(world, table, key_of(table, list).text), arena, &manifests);
-    for (size_t i = 0; i < manifests.count; i++)
-        table_read_keys(need_bytes(world, table, manifests.items[i]), arena, files);
-    mem_free((void *)manifests.items);
-
-    for (int32_t i = 0; i < state->manifests.count; i++)
-        need(world, table,
-             key_of(table, object_of_manifest(&state->manifests.items[i], OBJECT_FILE_LIST)).text);
-}
-
-/* ---- W1: which rows come and go ---- */
-
-static void add_rows(struct table_rows *all, const struct table_rows *more)
-{
-    for (size_t i = 0; i < more->list.count; i++)
-        vec_push(&all->list, more->list.items[i]);
-    if (more->newest_ms > all->newest_ms)
-        all->newest_ms = more->newest_ms;
-}
-
-static void take_files(struct world *world, struct checked_table *table, const table_keys *keys,
-                       struct table_rows *added, struct table_rows *removed)
-{
-    const struct map *objects = &world->truth->tables->objects;
-    int64_t sequence = table->record.commit.sequence, rows = 0;
-    size_t old_count = table->files.count;
-
-    for (size_t i = 0; i < keys->count; i++) {
-        const struct named_object *known = map_get_str(objects, str_of(keys->items[i]));
-        if (known && known->last_sequence != sequence - 1)
-            world_fail(world, "W1", "%s is listed twice, or has come back", known->key);
-
-        struct named_object *file = need(world, table, keys->items[i]);
-        if (!known && !table_read_rows(table_store_peek(world, file->key), &file->rows))
-            world_fail(world, "W1", "%s cannot be read", file->key);
-        if (!known)
-            add_rows(added, &file->rows);
-        rows += (int64_t)file->rows.list.count;
-        vec_push(&table->files, file);
-    }
-
-    for (size_t i = 0; i < old_count; i++)
-        if (table->files.items[i]->last_sequence != sequence)
-            add_rows(removed, &table->files.items[i]->rows);
-    for (size_t i = 0; i < keys->count; i++)
-        table->files.items[i] = table->files.items[old_count + i];
-    table->files.count = keys->count;
-
-    if (rows != table->record.commit.rows)
-        world_fail(world, "W1", "%s has %lld rows, and its record says %lld", table->prefix, (long long)rows,
-                   (long long)table->record.commit.rows);
-}
-
-/* A timestamp in the future counts as the time of the commit that has added its row. */
-static void date_new_files(struct checked_table *table, int64_t latest_ms)
-{
-    for (size_t i = 0; i < table->files.count; i++) {
-        struct named_object *file = table->files.items[i];
-        if (file->first_sequence == table->record.commit.sequence && file->rows.newest_ms > latest_ms)
-            file->rows.newest_ms = latest_ms;
-    }
-}
-
-static void check_rows(struct world *world, struct checked_table *table, const struct table_state *state)
-{
-    struct table_rows added = {0}, removed = {0};
-    struct arena arena = {0};
-    table_keys keys = {0};
-
-    list_files(world, table, state, &arena, &keys);
-    take_files(world, table, &keys, &added, &removed);
-    bool is_merge = removed.list.count > 0 && added.list.count > 0;
-    date_new_files(table, is_merge ? removed.newest_ms : state->time_ms);
-
-    if (is_merge) {
-        table_check_replaced(world, table, &removed, &added);
-        added.list.count = 0;
-    } else if (removed.list.count > 0) {
-        table_check_expired(world, table, &removed);
-    }
-    table_check_appended(world, table, state, &added);
-
-    vec_free(&added.list);
-    vec_free(&removed.list);
-    mem_free((void *)keys.items);
-    arena_free(&arena);
 }
 
 /* ---- W2 and W5: the records ---- */
@@ -219,21 +90,23 @@ static void note_commit(struct world *world, struct checked_table *table)
 {
     const struct table_commit *commit = &table->record.commit;
     struct object_name name = {OBJECT_STATE, commit->sequence, commit->nonce, 0};
-    struct full_key key = key_of(table, name);
     struct arena arena = {0};
     world_say(world, "%s has commit %lld with %lld rows in %lld files, and %lld gaps", table->prefix,
               (long long)commit->sequence, (long long)commit->rows, (long long)commit->files,
               (long long)commit->gaps);
-    check_writer(world, table, key.text);
 
-    const struct buf *stored = need_bytes(world, table, key.text);
+    const char *key = table_need(world, table, name)->key;
+    const struct buf *stored = table_store_peek(world, key);
+    check_writer(world, table, key);
+
     uint8_t *copy = memcpy(arena_alloc(&arena, stored->size), stored->data, stored->size);
     const struct table_state *state = state_decode((struct bytes){copy, (int32_t)stored->size}, name, &arena);
     if (!state || state->snapshots.count == 0 || (int64_t)stored->size != commit->state_size)
-        world_fail(world, "W3", "%s is not the state of its commit", key.text);
+        world_fail(world, "W3", "%s is not the state of its commit", key);
 
-    check_rows(world, table, state);
-    vec_push(&table->commits, ((struct checked_commit){commit->nonce, state->snapshots.items[0].sequence}));
+    const struct named_object *list = table_check_snapshot(world, table, state);
+    vec_push(&table->commits,
+             ((struct checked_commit){commit->nonce, state->snapshots.items[0].sequence, list}));
     arena_free(&table->arena);
     table->arena = arena;
     table->state = state;
@@ -373,8 +246,12 @@ void table_on_object(struct world *world, const char *key, const struct buf *byt
 
     if (!is_committed(table, name))
         world_fail(world, "W4", "n%d publishes %s, which is not committed", machine, key);
-    if (name.sequence > table->published_sequence)
-        table->published_sequence = name.sequence;
+    if (name.sequence <= table->published_sequence)
+        return;
+
+    table->published_sequence = name.sequence;
+    if (world->truth->tables->records && !table->was_dropping)
+        table_check_published(world, table, &table->commits.items[name.sequence - 1], bytes);
 }
 
 /* ---- P15 ---- */
@@ -409,6 +286,12 @@ static bool has_caught_up(const struct world *world, const struct topic *topic, 
     return table->published_sequence == record.commit.sequence;
 }
 
+bool table_hold_may_last(const struct world *world)
+{
+    return excused(moves_may_outlast_run(world),
+                   "P15: clocks that differ prolong the wait of a drop (also W9)");
+}
+
 bool tables_are_well(const struct world *world, struct buf *why)
 {
     const struct image *image = brokers_image(world);
@@ -420,9 +303,7 @@ bool tables_are_well(const struct world *world, struct buf *why)
         return false;
 
     for (size_t at = 0; image_next_table(image, &at, &record);)
-        if (record.role == TABLE_DROPPING ||
-            (record.role == TABLE_WAITING &&
-             !excused(moves_may_outlast_run(world), "P15: clocks that differ prolong the wait of a drop"))) {
+        if (record.role == TABLE_DROPPING || (record.role == TABLE_WAITING && !table_hold_may_last(world))) {
             buf_printf(why, "%s is still being dropped", find_table(world, record.id)->prefix);
             return false;
         }

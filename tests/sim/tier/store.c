@@ -103,6 +103,13 @@ int table_store_author(const struct world *world, const char *key)
     return object ? object->machine : 0;
 }
 
+const char *table_store_key_after(const struct world *world, const char *key)
+{
+    const struct sim_store *self = world->table_store;
+    size_t at = object_at(self, key) + (find_object(self, key) != NULL);
+    return at < self->objects.count ? self->objects.items[at].key : NULL;
+}
+
 static bool is_for_tables(const struct sim_store *self)
 {
     return self == self->world->table_store;

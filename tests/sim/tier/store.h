@@ -56,6 +56,7 @@ void table_store_end(struct world *world);
 struct store *table_store_of(const struct machine *machine);                    /* NULL: there is none. */
 const struct buf *table_store_peek(const struct world *world, const char *key); /* NULL: no such object. */
 int table_store_author(const struct world *world, const char *key); /* The node that has put it, or 0. */
-void table_store_add_empty(struct world *world, const char *key);   /* As no node does. */
+const char *table_store_key_after(const struct world *world, const char *key); /* NULL: it is the last. */
+void table_store_add_empty(struct world *world, const char *key);              /* As no node does. */
 
 #endif
