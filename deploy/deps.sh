@@ -51,6 +51,7 @@ interop)
     wanted="$build $tests python3-pip"
     wanted="$wanted libprotobuf-dev libprotoc-dev grpc-proto golang-github-gogo-googleapis-dev" # For their .proto files.
     wanted="$wanted openjdk-17-jdk-headless" # For Spark and Kafka's oldest clients; see tests/support/old_java.py.
+    wanted="$wanted${LONG:+ postgresql}" # For Debezium.
     ;;
 *) wanted="$build $tests" ;;
 esac

@@ -129,7 +129,14 @@ $(I)/tables/spark/done: $(S)/tables/pom.xml | $(I)/jars/done
 	mvn -q -B -f $< -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D) dependency:copy-dependencies
 	@touch $@
 
-interop-fetched: $(I)/tables/python/done $(if $(LONG),$(I)/tables/long/done $(I)/tables/spark/done)
+# Its POMs name other repositories, but Maven Central has all that it needs.
+$(I)/debezium/done: $(S)/debezium/pom.xml | $(I)/jars/done
+	@rm -rf $(@D) && mkdir -p $(@D)
+	mvn -q -B -f $< --ignore-transitive-repositories -Dmaven.repo.local=$(CURDIR)/$(I)/m2 -DoutputDirectory=$(CURDIR)/$(@D)/postgres \
+		dependency:copy-dependencies
+	@touch $@
+
+interop-fetched: $(I)/tables/python/done $(if $(LONG),$(I)/tables/long/done $(I)/tables/spark/done $(I)/debezium/done)
 
 .PHONY: interop interop-fetched interop-built
 interop-fetched: $(I)/jars/done $(I)/avro/done $(I)/kafka43/done $(I)/kafka37/done $(I)/kafka21/done $(I)/python/done $(I)/node/done $(I)/oauth/done $(I)/go/done
