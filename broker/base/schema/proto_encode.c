@@ -312,7 +312,8 @@ static bool check_members(struct encoder *encoder, const struct proto_message *m
         const struct member *member = &members->items[i];
         required_count += member->field->label == PROTO_REQUIRED && !member->field->extend;
         if (i && rival_key(member - 1) == rival_key(member))
-            return avro_refuse(&encoder->error, path, "%.*s and %.*s are %s, so only one may be set",
+            return avro_refuse(&encoder->error, path,
+                               "the members %.*s and %.*s are %s, so only one may be set",
                                STR_ARG(member[-1].value->name), STR_ARG(member->value->name),
                                member[-1].field == member->field ? "the same field" : "in one oneof");
     }

@@ -67,8 +67,13 @@ static enum copy_result prepare_row(struct table_copy *copy, struct row *row)
         case DECODING_EVOLVES: break;
         }
 
+        bool had_fields = columns_first_field(copy->decoding.columns) != NULL;
         copy_end_file(copy);
         decoding_take_columns(&copy->decoding);
+
+        bool has_rows = copy->finished_rows > 0 || state_totals(copy->state).rows > 0;
+        if (has_rows && !had_fields && columns_first_field(copy->decoding.columns))
+            columns_note_rows_without_fields(copy->decoding.columns);
     }
 }
 

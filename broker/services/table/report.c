@@ -71,6 +71,9 @@ struct table_notes table_notes_of(const struct written_table *table, int32_t cou
     struct buf all = {0};
     int32_t left_out = 0;
 
+    if (loaded && state_is_converting(loaded->state))
+        buf_printf(&all,
+                   "Its files are being converted to a wider type, and it takes no records until then.%c", 0);
     if (loaded)
         columns_put_notes(loaded->columns, &all);
     if (all.size)

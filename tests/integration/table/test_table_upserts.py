@@ -104,7 +104,9 @@ def test_json_gets_columns_once_its_subject_has_a_schema(single, tmp_path):
 
     register(single, tmp_path, "t-value", "t.json", {"properties": {"n": {"type": "integer"}}}, "--type", "json")
     single.cairn("produce", "t", text='{"n": 2}\n')
-    assert own_columns(wait_for_rows(single, "t", 2)) == {"n": "long"}
+    table = wait_for_rows(single, "t", 2)
+    assert own_columns(table) == {"n": "long"}
+    assert ["from before the first schema" in note for note in table["notes"]] == [True]
 
 
 def test_a_value_is_not_decoded_by_the_schema_of_another_topic(single, tmp_path):

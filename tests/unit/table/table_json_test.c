@@ -38,6 +38,7 @@ Test(table_json, the_latest_json_schema_gives_the_columns)
     table_produce_keyed(NULL, "text");
     table_append();
 
+    cr_assert_str_eq(table_notes(), "");
     cr_assert_str_eq(table_values("n"), "1 - 3 - -");
     cr_assert_str_eq(table_values("s"), "a b - - -");
     cr_assert_str_eq(table_values("_value"), "- {'n':'one','s':'b'} {'n':3,'other':1} {'n': text");
@@ -63,64 +64,62 @@ Test(table_json, json_stays_text_beside_another_format_and_below_level_9)
 
 Test(table_json, the_types_of_connect_and_debezium_become_icebergs)
 {
-    const char
-        *fields =
-            NAMED("day", "int32", "org.apache.kafka.connect.data.Date") "," NAMED("at", "int64", "org.apache.kafka.connect.data.Timestamp") "," NAMED(
-                "local", "int64",
-                "io.debezium.time.NanoTimestamp") "," NAMED("time", "int32",
-                                                            "io.debezium.time.Time") "," NAMED("zoned",
-                                                                                               "string",
-                                                                                               "io.debezium."
-                                                                                               "time."
-                                                                                               "ZonedTimestam"
-                                                                                               "p") ",{'"
-                                                                                                    "field':'"
-                                                                                                    "raw','"
-                                                                                                    "type':'"
-                                                                                                    "bytes'},"
-                                                                                                    "{'field'"
-                                                                                                    ":'price'"
-                                                                                                    ",'type':"
-                                                                                                    "'bytes',"
-                                                                                                    "'name':'"
-                                                                                                    "org."
-                                                                                                    "apache."
-                                                                                                    "kafka."
-                                                                                                    "connect."
-                                                                                                    "data."
-                                                                                                    "Decimal'"
-                                                                                                    ",'"
-                                                                                                    "paramete"
-                                                                                                    "rs':{'"
-                                                                                                    "scale':'"
-                                                                                                    "2','"
-                                                                                                    "connect."
-                                                                                                    "decimal."
-                                                                                                    "precisio"
-                                                                                                    "n':'9'}}"
-                                                                                                    ","
-                                                                                                    "{'field'"
-                                                                                                    ":'any','"
-                                                                                                    "type':'"
-                                                                                                    "struct',"
-                                                                                                    "'name':'"
-                                                                                                    "io."
-                                                                                                    "debezium"
-                                                                                                    ".data."
-                                                                                                    "Variable"
-                                                                                                    "ScaleDec"
-                                                                                                    "imal','"
-                                                                                                    "fields':"
-                                                                                                    "[{'"
-                                                                                                    "field':'"
-                                                                                                    "scale','"
-                                                                                                    "type':'"
-                                                                                                    "int32'},"
-                                                                                                    "{'field'"
-                                                                                                    ":'value'"
-                                                                                                    ",'type':"
-                                                                                                    "'bytes'}"
-                                                                                                    "]}";
+    const char *fields =
+        NAMED("day", "int32", "org.apache.kafka.connect.data.Date") "," NAMED("at", "int64", "org.apache.kafka.connect.data.Timestamp") "," NAMED(
+            "local", "int64",
+            "io.debezium.time.NanoTimestamp") "," NAMED("time", "int32",
+                                                        "io.debezium.time.Time") "," NAMED("zoned", "string",
+                                                                                           "io.debezium."
+                                                                                           "time."
+                                                                                           "ZonedTimestam"
+                                                                                           "p") ",{'"
+                                                                                                "field':'"
+                                                                                                "raw','"
+                                                                                                "type':'"
+                                                                                                "bytes'},"
+                                                                                                "{'field'"
+                                                                                                ":'price'"
+                                                                                                ",'type':"
+                                                                                                "'bytes',"
+                                                                                                "'name':'"
+                                                                                                "org."
+                                                                                                "apache."
+                                                                                                "kafka."
+                                                                                                "connect."
+                                                                                                "data."
+                                                                                                "Decimal'"
+                                                                                                ",'"
+                                                                                                "paramete"
+                                                                                                "rs':{'"
+                                                                                                "scale':'"
+                                                                                                "2','"
+                                                                                                "connect."
+                                                                                                "decimal."
+                                                                                                "precisio"
+                                                                                                "n':'9'}}"
+                                                                                                ","
+                                                                                                "{'field'"
+                                                                                                ":'any','"
+                                                                                                "type':'"
+                                                                                                "struct',"
+                                                                                                "'name':'"
+                                                                                                "io."
+                                                                                                "debezium"
+                                                                                                ".data."
+                                                                                                "Variable"
+                                                                                                "ScaleDec"
+                                                                                                "imal','"
+                                                                                                "fields':"
+                                                                                                "[{'"
+                                                                                                "field':'"
+                                                                                                "scale','"
+                                                                                                "type':'"
+                                                                                                "int32'},"
+                                                                                                "{'field'"
+                                                                                                ":'value'"
+                                                                                                ",'type':"
+                                                                                                "'bytes'}"
+                                                                                                "]}";
     table_produce_keyed(
         NULL, connect_json(fields,
                            "{'day':2,'at':3,'local':4000,'time':5,'zoned':'1970-01-01T01:00:00.000006+01:00',"

@@ -243,6 +243,22 @@ bool columns_have_integer_decimals(const struct columns *columns)
     return false;
 }
 
+const struct column *columns_first_field(const struct columns *columns)
+{
+    const struct column *column = columns->of_record[RECORD_COLUMNS - 1]->next;
+    while (column && column->is_of_key)
+        column = column->next;
+    return column;
+}
+
+void columns_note_rows_without_fields(struct columns *columns)
+{
+    struct column *text = columns->root->first_child;
+    while (text != columns->of_record[COLUMN_VALUE])
+        text = text->next;
+    text->moved_to = columns_first_field(columns)->id;
+}
+
 /* ---- as text ---- */
 
 static void put_primitive(const struct column *column, struct buf *out)
@@ -353,9 +369,14 @@ static void put_notes(const struct column *parent, struct buf *out)
 {
     for (const struct column *column = parent->first_child; column; column = column->next) {
         const struct column *successor = successor_of(column);
-        if (successor != column) {
-            bool has_same_field_name = successor->source_count > 0 && column->source_count > 0 &&
-                                       str_eq(successor->sources[0], column->sources[0]);
+        if (successor != column && column->source_count == 0) {
+            buf_printf(out,
+                       "The columns of fields lack the rows from before the first schema. Their values are "
+                       "in _raw or _value.%c",
+                       0);
+        } else if (successor != column) {
+            bool has_same_field_name =
+                successor->source_count > 0 && str_eq(successor->sources[0], column->sources[0]);
             buf_printf(out, "The column ");
             column_put_path(successor, out);
             buf_printf(out, " lacks the values that were written %s. They are in the column ",

@@ -100,6 +100,10 @@ void columns_lay_out(struct columns *columns);
 bool columns_have_integer_decimals(const struct columns *columns);
 
 void column_put_path(const struct column *column, struct buf *out); /* For people: lines.element.price */
+/* The first column of a value's field, or NULL. */
+const struct column *columns_first_field(const struct columns *columns);
+/* Sets `moved_to` of _value, for a table whose earlier rows have no fields. The columns have one by now. */
+void columns_note_rows_without_fields(struct columns *columns);
 /* A sentence for each column with `moved_to`, each ending with a NUL byte. */
 void columns_put_notes(const struct columns *columns, struct buf *out);
 
