@@ -1,5 +1,4 @@
 /* decoding.c - see decoding.h. */
-#define _GNU_SOURCE
 #include "broker/services/table/decoding.h"
 
 #include "broker/base/schema/connect_shape.h"
@@ -242,9 +241,12 @@ static bool begins_with(struct str text, struct str head)
     return head.size > 0 && text.size > head.size && memcmp(text.data, head.data, (size_t)head.size) == 0;
 }
 
-static bool has_text(struct str text, struct str part)
+/* Only the first member's name is read, so that other JSON costs next to nothing. */
+static bool may_be_from_connect(struct str text)
 {
-    return memmem(text.data, (size_t)text.size, part.data, (size_t)part.size) != NULL;
+    const char *quote = memchr(text.data, '"', (size_t)text.size);
+    const struct str rest = {quote, quote ? (int32_t)(text.data + text.size - quote) : 0};
+    return begins_with(rest, STR("\"schema\"")) || begins_with(rest, STR("\"payload\""));
 }
 
 static bool may_be_json(struct str text)
@@ -337,7 +339,7 @@ static enum decoding_result prepare_json(struct decoding *self, struct part_deco
     if (prepare_like_last(self, part, text, out))
         return DECODING_READY;
 
-    bool may_be_connect = has_text(text, STR("\"payload\""));
+    bool may_be_connect = may_be_from_connect(text);
     struct doc_error error = {0};
     const struct doc *json = may_be_connect ? doc_read(text, DOC_STRICT, &part->json_arena, &error) : NULL;
     if (is_from_connect(json))

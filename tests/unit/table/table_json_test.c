@@ -47,6 +47,19 @@ Test(table_json, the_latest_json_schema_gives_the_columns)
         strstr(table_values("_error"), "They are only in _value. The value is not valid JSON"));
 }
 
+Test(table_json, the_members_of_connects_json_may_come_in_any_order)
+{
+    const char *schema = "{'type':'struct','fields':[{'field':'n','type':'int32'}]}";
+    table_produce_keyed(NULL, avro_text(" { 'schema' : %s, 'payload' : {'n':1} }", schema));
+    table_produce_keyed(NULL, avro_text("{'payload':{'n':2},'schema':%s}", schema));
+    table_produce_keyed(NULL, "{'payload':3}");
+    table_produce_keyed(NULL, "[4]");
+    table_append();
+
+    cr_assert_str_eq(table_values("n"), "1 2 - -");
+    cr_assert_str_eq(table_values("_value"), "- - {'payload':3} [4]");
+}
+
 Test(table_json, json_stays_text_beside_another_format_and_below_level_9)
 {
     table_world.value_subject_id = table_register_fields("{'name':'n','type':'int'}");
