@@ -2,6 +2,10 @@
 
 cpu       A node copies a million clicks, of 140 bytes in Avro, to a new table in a directory. All of its CPU time
           counts, also that of serving its own fetches. The peer is `cairn consume --decode`, without the broker's time.
+upserts   The same for two million clicks with keys, to a table of appends and to one of upserts, with the rewriting that
+          follows. The keys are all new, or nine in ten are updates of a random earlier one.
+commit    What a commit of 1,000 changes to random keys costs a node whose table has one million keys, and ten million.
+          It is the mean of 64 commits with their upkeep, and includes taking and fetching the records.
 memory    The peak of a node whose tables have 100 records each, but for two: one copies a backlog while the other
           merges 60 files. Then the same with ten times the records in those two, and with ten times the tables.
 delay     From a record's acknowledgement, just after a commit, until a metadata.json has it.
@@ -11,6 +15,7 @@ idle      M1's idle nodes, with iceberg.url and without a table.
 Figures are medians of PAIRS runs that take turns. PROFILE=1 says where the writer's CPU time goes.
 """
 import contextlib
+import itertools
 import json
 import os
 import random
@@ -20,7 +25,7 @@ import struct
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from confluent_kafka import Producer
@@ -35,7 +40,9 @@ from workloads import Meter, load, wait_idle
 SCALE = float(os.environ.get("SCALE") or 1)
 RATE_MIN, MEMORY_MIB_MAX, DELAY_S_MAX, P99_MAX, IDLE_MB_MAX = 500000, 256, 5, 1.1, 8
 RECORD_SIZE, CLICKS, MERGED_FILES = 140, max(10, round(50000 * SCALE)), 60
-SEPARATOR = b"~~~~~~"
+UPSERT_RATE_MIN, COMMIT_GROWTH_MAX, COMMIT_CHANGES = 0.5, 3, 1000
+SEPARATOR, KEY_SEPARATOR = b"~~~~~~", b"^^^^^^"
+PLAIN_JSON = "JSON without a schema"
 
 FIELDS = {"user": "long", "time_ms": "long", "session": "string", "page": "string", "country": "string", "price": "double",
           "quantity": "int", "is_new": "boolean", "referrer": "string"}
@@ -86,7 +93,7 @@ def schema_of(form: str) -> str:
     return f'syntax = "proto3"; message Click {{{fields}}}'
 
 
-ENCODERS = {"AVRO": as_avro, "PROTOBUF": as_protobuf, "JSON": as_json}
+ENCODERS = {"AVRO": as_avro, "PROTOBUF": as_protobuf, "JSON": as_json, PLAIN_JSON: as_json}
 
 
 def clicks(count: int) -> Iterator[Click]:
@@ -104,17 +111,30 @@ def clicks(count: int) -> Iterator[Click]:
         yield click
 
 
+def click_values(cluster: Cluster, form: str, count: int) -> list[bytes]:
+    prefix = b"" if form == PLAIN_JSON else struct.pack(">bi", 0, cluster.nodes[1].registry.register(f"{form}-value", schema_of(form), form))
+    return [prefix + ENCODERS[form](click) for click in clicks(count)]
+
+
+def write_keyed(cluster: Cluster, topic: str, numbers: Iterable[int], values: list[bytes]) -> None:
+    """Each number makes a key. The values take turns."""
+    with tempfile.NamedTemporaryFile(prefix="cairn-clicks-") as file:
+        tails = itertools.cycle([KEY_SEPARATOR + value + SEPARATOR for value in values])
+        file.writelines(b"user-%d%b" % pair for pair in zip(numbers, tails, strict=False))
+        file.flush()
+        subprocess.run(["kcat", "-b", cluster.bootstrap, "-P", "-t", topic, "-D", SEPARATOR.decode(), "-K", KEY_SEPARATOR.decode(),
+                        "-X", "linger.ms=50", "-l", file.name], check=True, timeout=GUARD_S)
+
+
 @contextlib.contextmanager
 def click_writer(cluster: Cluster, form: str, count: int) -> Iterator[Callable[[str], None]]:
     """Yields a function that writes `count` clicks to a topic."""
-    prefix = struct.pack(">bi", 0, cluster.nodes[1].registry.register(f"{form}-value", schema_of(form), form))
-
     def write(topic: str) -> None:
         subprocess.run(["kcat", "-b", cluster.bootstrap, "-P", "-t", topic, "-D", SEPARATOR.decode(), "-l", file.name],
                        check=True, timeout=GUARD_S)
 
     with tempfile.NamedTemporaryFile(prefix="cairn-clicks-") as file:
-        file.writelines(prefix + ENCODERS[form](click) + SEPARATOR for click in clicks(count))
+        file.writelines(value + SEPARATOR for value in click_values(cluster, form, count))
         file.flush()
         yield write
 
@@ -123,8 +143,8 @@ def click_writer(cluster: Cluster, form: str, count: int) -> Iterator[Callable[[
 
 @contextlib.contextmanager
 def started(nodes: int = 1, system: type[Cluster] = RegistryCluster, **settings: Any) -> Iterator[Cluster]:
-    with contextlib.closing(system(nodes, auto_create_topics_enable="false")) as cluster:
-        cluster.settings.update({"iceberg.url": f"file://{cluster.directory}/tables", **settings})
+    with contextlib.closing(system(nodes, auto_create_topics_enable="false", **settings)) as cluster:
+        cluster.settings.setdefault("iceberg.url", f"file://{cluster.directory}/tables")
         yield cluster.start()
 
 
@@ -143,14 +163,25 @@ def wait_copied(cluster: Cluster, topic: str, rows: int) -> None:
 
 # ---- CPU time ----
 
-def copy_cpu_s(cluster: Cluster, topic: str, count: int) -> tuple[float, float]:
-    """The node's CPU time for a new table, and the table's bytes for each record."""
+def wait_for_upkeep(cluster: Cluster) -> None:
+    """No figure says that a table has no more files to rewrite, so this waits until the node is all but idle."""
+    def is_idle() -> bool:
+        meter = Meter(cluster)
+        time.sleep(1)
+        return bool(meter.used_cpu_s() < 0.01)
+
+    wait_for(is_idle, "the node to be idle")
+
+
+def copy_cpu_s(cluster: Cluster, topic: str, count: int, has_columns: bool = True) -> tuple[float, float]:
+    """The node's CPU time for a new table of `count` rows, and the table's bytes for each."""
     meter = Meter(cluster)
     switch(cluster, topic, True)
     wait_copied(cluster, topic, count)
+    wait_for_upkeep(cluster)
     cpu_s, size = meter.used_cpu_s(), figure_of(cluster, topic, "bytes")
 
-    assert {column["name"] for column in wait_for_rows(cluster, topic, count)["columns"]} >= set(FIELDS)
+    assert ({column["name"] for column in wait_for_rows(cluster, topic, count)["columns"]} >= set(FIELDS)) == has_columns
     switch(cluster, topic, False)
     cluster.cairn("table", "drop", topic, "--yes")
     wait_for(lambda: not cluster.ask("table", "list"), "the table to be dropped")
@@ -175,27 +206,96 @@ def decode_cpu_s(cluster: Cluster, topic: str, count: int) -> float:
 
 
 def measure_format(form: str, rounds: int) -> float:
-    count = rounds * CLICKS
+    count, has_columns = rounds * CLICKS, form != PLAIN_JSON
     with started() as cluster, click_writer(cluster, form, CLICKS) as write:
         cluster.create("clicks", 4)
         for _ in range(rounds):
             write("clicks")
 
-        runs = [(*copy_cpu_s(cluster, "clicks", count), decode_cpu_s(cluster, "clicks", count)) for _ in range(pairs(3))]
+        runs = [(*copy_cpu_s(cluster, "clicks", count, has_columns), decode_cpu_s(cluster, "clicks", count)) for _ in range(pairs(3))]
         ours, size, theirs = map(statistics.median, zip(*runs, strict=True))
         print(f"{'':9}{form}: {count / ours:,.0f} records per CPU second, to {size:.0f} bytes each; "
               f"consume --decode: {count / theirs:,.0f}", flush=True)
 
         if os.environ.get("PROFILE") == "1":
-            print(f"{'':9}{profile(copy_cpu_s, cluster, 'clicks', count)()}")
+            print(f"{'':9}{profile(copy_cpu_s, cluster, 'clicks', count, has_columns)()}")
     return count / ours
 
 
 def measure_cpu() -> None:
     rate = measure_format("AVRO", 20)
-    for form in "PROTOBUF", "JSON":
+    for form in "PROTOBUF", "JSON", PLAIN_JSON:
         measure_format(form, 10)
     judge("thousand Avro records per CPU second", rate / 1000, least=RATE_MIN // 1000)
+
+
+# ---- upserts ----
+
+def key_numbers(count: int, period: int) -> Iterator[int]:
+    """One key in each `period` is new. So is the last one, by which the table's rows say when it has all."""
+    rng = random.Random(1)
+    for index in range(count):
+        newest = (index + 1) // period
+        yield newest if (index + 1) % period == 0 else rng.randint(1, max(1, newest))
+
+
+def measure_upserts() -> None:
+    count = 40 * CLICKS
+    for label, period in ("all keys new", 1), ("nine in ten updates", 10):
+        with started(iceberg_commit_interval_ms=1000) as cluster:
+            values, rows = click_values(cluster, "AVRO", CLICKS), {"appends": count, "upserts": count // period}
+            for topic in rows:
+                cluster.create(topic, iceberg_upsert=str(topic == "upserts").lower())
+                write_keyed(cluster, topic, key_numbers(count, period), values)
+
+            runs = [[copy_cpu_s(cluster, *table)[0] for table in rows.items()] for _ in range(pairs(3))]
+            appends_s, upserts_s = map(statistics.median, zip(*runs, strict=True))
+            judge(f"{label}: {count / upserts_s:,.0f} upserts and {count / appends_s:,.0f} appends per CPU second, "
+                  f"in {Meter(cluster).memory_mb('VmHWM'):.0f} MiB; ratio", appends_s / upserts_s, least=UPSERT_RATE_MIN)
+
+            if os.environ.get("PROFILE") == "1":
+                print(f"{'':9}{profile(copy_cpu_s, cluster, 'upserts', rows['upserts'])()}")
+
+
+def used_by(cluster: Cluster) -> dict[str, float]:
+    """The bytes are those of read and write calls, also where the page cache has them."""
+    with open(f"/proc/{cluster.nodes[1].process.pid}/io") as file:
+        counters = {name: int(number) for name, number in (line.split(":") for line in file)}
+    return {"CPU ms": 1000 * Meter(cluster).cpu_s(), "kB read": counters["rchar"] / 1000, "kB written": counters["wchar"] / 1000}
+
+
+def commit_costs(keys: int) -> dict[str, float]:
+    commits, rng = max(8, round(64 * SCALE)), random.Random(1)
+    with started(iceberg_commit_interval_ms=200) as cluster:
+        values = click_values(cluster, "AVRO", CLICKS)
+        cluster.create("t", iceberg_upsert="true")
+        write_keyed(cluster, "t", range(keys), values)
+        switch(cluster, "t", True)
+        table = wait_for_rows(cluster, "t", keys)
+        wait_for_upkeep(cluster)
+
+        # A commit's changes are one batch, and its last key is new.
+        producer = Producer({"bootstrap.servers": cluster.bootstrap, "linger.ms": GUARD_S * 1000, "batch.num.messages": COMMIT_CHANGES})
+        before = used_by(cluster)
+        for rows in range(keys + 1, keys + commits + 1):
+            for number in [*rng.sample(range(keys), COMMIT_CHANGES - 1), rows]:
+                producer.produce("t", rng.choice(values), b"user-%d" % number)
+            assert producer.flush(GUARD_S) == 0
+            wait_for(lambda rows=rows: published_rows(table) == rows, "the commit")
+
+        del producer
+        wait_for_upkeep(cluster)
+        costs = {name: (used - before[name]) / commits for name, used in used_by(cluster).items()}
+        print(f"{'':9}{Meter(cluster).memory_mb('VmHWM'):.0f} MiB at the peak with {keys:,} keys, also while they were copied", flush=True)
+        return costs
+
+
+def measure_commit() -> None:
+    keys = max(COMMIT_CHANGES, round(10**6 * SCALE))
+    few, many = commit_costs(keys), commit_costs(10 * keys)
+    for name in few:
+        judge(f"{name} for a commit: {few[name]:,.1f} with {keys:,} keys, {many[name]:,.1f} with ten times as many; ratio",
+              many[name] / few[name], most=COMMIT_GROWTH_MAX)
 
 
 # ---- memory ----
@@ -207,8 +307,7 @@ def fill_small_tables(cluster: Cluster, count: int) -> None:
                     topics=[{"name": topic, "num_partitions": 1, "replication_factor": 1, "configs": configs} for topic in topics])
     assert not any(topic["error_code"] for topic in response["topics"]), response
 
-    prefix = struct.pack(">bi", 0, cluster.nodes[1].registry.register("AVRO-value", schema_of("AVRO")))
-    values = [prefix + as_avro(click) for click in clicks(rows)]
+    values = click_values(cluster, "AVRO", rows)
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "queue.buffering.max.messages": rows * count})
     for topic in topics:
         for value in values:
@@ -308,7 +407,8 @@ def measure_idle() -> None:
 
 
 def main() -> None:
-    parts = {"cpu": measure_cpu, "memory": measure_memory, "delay": measure_delay, "p99": measure_p99, "idle": measure_idle}
+    parts = {"cpu": measure_cpu, "upserts": measure_upserts, "commit": measure_commit, "memory": measure_memory,
+             "delay": measure_delay, "p99": measure_p99, "idle": measure_idle}
     for name in select_rows(parts, __doc__):
         print(name, flush=True)
         parts[name]()
