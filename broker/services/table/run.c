@@ -186,6 +186,11 @@ static void begin_commit(struct table_run *run)
         commit->state.location = location_of(run, &commit->arena);
     }
 
+    /* A commit by a clock that was far ahead would hold up expiry and erasure until that time. */
+    bool is_far_ahead = commit->state.time_ms - CLOCK_IGNORED_MS > time_ms;
+    if (is_far_ahead && replicas_wall(run->tables->replicas) > 0)
+        upkeep_take_back_times(&commit->state, &commit->arena, time_ms);
+
     env->ops->random(env, &random, sizeof random);
     commit->state.sequence++;
     commit->state.nonce = (int64_t)(random >> 1 | 1);

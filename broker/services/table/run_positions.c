@@ -31,7 +31,7 @@ bool run_positions_are_news(const struct table_run *run)
     const struct table_state *next = &run->commit.state;
     const struct table_state *last = run->loaded ? run->loaded->state : NULL;
     if (!last || next->gap_count != last->gap_count || next->mode != last->mode ||
-        run->copy.decoding.next_columns)
+        next->time_ms < last->time_ms || run->copy.decoding.next_columns)
         return true;
 
     for (int32_t i = 0; i < next->positions.count; i++) {

@@ -247,3 +247,25 @@ Test(table_upkeep, files_are_merged_while_one_expires_every_minute)
 {
     run_month(&(struct traffic){.seed = 5, .size = 10 * (int64_t)KB, .full_days = 1, .retention_days = 1});
 }
+
+Test(table_upkeep, times_that_a_wrong_clock_has_written_are_taken_back)
+{
+    enum { PAST_MS = 500, NOW_MS = 1000, AHEAD_MS = 1000000 };
+    struct table_state_snapshot snapshots[] = {
+        {.time_ms = PAST_MS}, {.time_ms = AHEAD_MS}, {.time_ms = AHEAD_MS + 1}};
+    struct table_state_file files[] = {{.deleted_ms = PAST_MS}, {.deleted_ms = AHEAD_MS}};
+    struct table_state next = {.time_ms = AHEAD_MS + 1, .snapshots = {snapshots, 3}, .files = {files, 2}};
+    struct arena own = {0};
+
+    upkeep_take_back_times(&next, &own, NOW_MS);
+    cr_assert_eq(next.time_ms, NOW_MS - 1);
+    cr_assert_eq(next.snapshots.items[0].time_ms, PAST_MS);
+    cr_assert_lt(next.snapshots.items[1].time_ms, next.snapshots.items[2].time_ms);
+    cr_assert(upkeep_has_only_expired_snapshots(&next, &(struct table_ages){.snapshots_before_ms = NOW_MS}));
+
+    cr_assert_eq(next.files.items[0].deleted_ms, PAST_MS);
+    cr_assert_eq(next.files.items[1].deleted_ms, NOW_MS - 1);
+    cr_assert(snapshots[1].time_ms == AHEAD_MS && files[1].deleted_ms == AHEAD_MS,
+              "the last commit is unchanged");
+    arena_free(&own);
+}

@@ -292,6 +292,21 @@ void upkeep_add_snapshot(struct table_state *state, struct arena *arena, enum ta
         thin_snapshots(state);
 }
 
+void upkeep_take_back_times(struct table_state *state, struct arena *arena, int64_t now_ms)
+{
+    int32_t count = state->snapshots.count;
+    state->time_ms = min_of(state->time_ms, now_ms - 1);
+
+    state->snapshots.items = state_grow(arena, state->snapshots.items, count, sizeof *state->snapshots.items);
+    for (int32_t i = 0; i < count; i++)
+        state->snapshots.items[i].time_ms = min_of(state->snapshots.items[i].time_ms, now_ms - (count - i));
+
+    state->files.items =
+        state_grow(arena, state->files.items, state->files.count, sizeof *state->files.items);
+    for (int32_t i = 0; i < state->files.count; i++)
+        state->files.items[i].deleted_ms = min_of(state->files.items[i].deleted_ms, state->time_ms);
+}
+
 int32_t upkeep_first_listed_snapshot(const struct table_state *state)
 {
     const struct table_state_snapshot *all = state->snapshots.items;

@@ -80,6 +80,9 @@ void upkeep_expire_snapshots(struct table_state *state, const struct table_ages 
 void upkeep_add_snapshot(struct table_state *state, struct arena *arena, enum table_operation operation,
                          const struct removals *removals);
 
+/* Moves the times of the state, its snapshots and its deletes to before `now_ms`, and keeps their order. */
+void upkeep_take_back_times(struct table_state *state, struct arena *arena, int64_t now_ms);
+
 /*
  * Returns the index of the first snapshot that readers see. From there on each is the parent of the next:
  * across a hole, an incremental read would miss rows, and a query as of a time would get an earlier state.
