@@ -231,6 +231,12 @@ enum err key_index_find(struct next_commit *commit, key_list *keys)
 
 /* ---- adding ---- */
 
+/* A key without a row is kept for a while, since an older record of it may yet reach another partition. */
+static bool may_forget(const struct next_commit *commit, const struct key_entry *entry)
+{
+    return entry->file_id == NO_FILE && key_timestamp(entry) < commit->state.time_ms - TOMBSTONE_KEPT_MS;
+}
+
 static enum err write_part(struct next_commit *commit, struct key_node node, const key_list *entries,
                            bool keeps_deleted)
 {
@@ -244,7 +250,7 @@ static enum err write_part(struct next_commit *commit, struct key_node node, con
 
     struct key_entry *kept = (struct key_entry *)bytes.data;
     for (size_t i = 0; i < entries->count; i++)
-        if (keeps_deleted || entries->items[i].file_id != NO_FILE)
+        if (keeps_deleted || !may_forget(commit, &entries->items[i]))
             kept[part.count++] = entries->items[i];
 
     size_t start = bytes.size = (size_t)part.count * sizeof *kept;

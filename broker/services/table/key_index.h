@@ -19,13 +19,14 @@
 #include "broker/services/table/commit.h"
 
 enum { UNKNOWN_FILE = -1 };
+enum { TOMBSTONE_KEPT_MS = 7 * 86400 * 1000 }; /* From its timestamp on. */
 
 /* The keys are sorted, and have UNKNOWN_FILE. Each that the index has gets its entry. */
 NODISCARD enum err key_index_find(struct next_commit *commit, key_list *keys);
 
 /*
  * The entries are sorted, and have each key once. `is_complete`: the table has all earlier records of all
- * partitions, so entries without a row may go where they hide no others.
+ * partitions, so old entries without a row may go where they hide no others.
  */
 NODISCARD enum err key_index_add(struct next_commit *commit, const key_list *entries, bool is_complete);
 

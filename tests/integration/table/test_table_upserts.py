@@ -1,6 +1,7 @@
 """Upserts, JSON and changing types on running brokers. tests/interop reads such tables with real readers."""
 import json
 import random
+import time
 
 import pytest
 
@@ -84,6 +85,17 @@ def test_a_key_that_changes_its_partition_keeps_its_later_record(single):
     single.cairn("config", "set", "--topic", "t", "iceberg.enable=true", "iceberg.upsert=true")
 
     wait_for_live_rows(single, "t", 2)
+
+
+def test_a_deleted_key_stays_deleted_when_an_older_record_comes_late(single):
+    single.create("t", partitions=2, **UPSERTS)
+    now = int(time.time() * 1000)
+    send(single, "t", {"key": "kept", "value": "1", "partition": 0},
+         {"key": "gone", "value": None, "partition": 0, "timestamp": now})
+    wait_for_rows(single, "t", 1)
+
+    send(single, "t", {"key": "gone", "value": "stale", "partition": 1, "timestamp": now - 1000})
+    wait_for_live_rows(single, "t", 1)
 
 
 def test_a_file_of_mostly_replaced_rows_is_rewritten(single):

@@ -98,19 +98,35 @@ Test(table_upsert, random_changes_give_the_rows_of_a_map)
     }
 }
 
-Test(table_upsert, the_index_forgets_deleted_keys)
+/* Creates and deletes keys, and returns how many of them the index has afterwards. */
+static int count_remembered(int key_count, int64_t commit_delay_ms)
 {
-    enum { KEYS = 50, ROUNDS = 100 };
-    table_world.limits.part_keys = 8 * KEYS;
-    for (int round = 0; round < ROUNDS; round++) {
-        for (int key = round * KEYS; key < (round + 1) * KEYS; key++)
+    enum { KEYS_PER_COMMIT = 50, PART_KEYS = 400 };
+    table_world.limits.part_keys = PART_KEYS;
+    for (int first = 0; first < key_count; first += KEYS_PER_COMMIT) {
+        for (int key = first; key < first + KEYS_PER_COMMIT; key++)
             put(key, 1), put(key, 0);
+        table_world.now_ms += commit_delay_ms;
         table_append();
         finish_upkeep();
     }
 
-    cr_assert_eq(table_world.loaded->state->files.count, 0);
-    cr_assert_eq(table_world.loaded->state->key_parts.count, 0);
+    const struct table_state *state = table_world.loaded->state;
+    int count = 0;
+    cr_assert_eq(state->files.count, 0);
+    for (int32_t i = 0; i < state->key_parts.count; i++)
+        count += state->key_parts.items[i].count;
+    return count;
+}
+
+Test(table_upsert, the_index_remembers_recent_tombstones)
+{
+    cr_assert_eq(count_remembered(5000, 1), 5000);
+}
+
+Test(table_upsert, the_index_forgets_old_tombstones)
+{
+    cr_assert_eq(count_remembered(5000, TOMBSTONE_KEPT_MS + 1), 0);
 }
 
 Test(table_upsert, a_deleted_row_leaves_its_file_when_it_is_due)

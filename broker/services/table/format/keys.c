@@ -41,10 +41,15 @@ struct key_entry key_entry_of(const struct key_hasher *hasher, struct str key, i
     return entry;
 }
 
+int64_t key_timestamp(const struct key_entry *entry)
+{
+    return (int64_t)(entry->origin >> PARTITION_BITS);
+}
+
 bool key_replaces(const struct key_entry *next, const struct key_entry *last)
 {
     bool has_same_partition = (next->origin ^ last->origin) << TIMESTAMP_BITS == 0;
-    return has_same_partition || next->origin >> PARTITION_BITS >= last->origin >> PARTITION_BITS;
+    return has_same_partition || key_timestamp(next) >= key_timestamp(last);
 }
 
 /* ---- sorting ---- */

@@ -30,6 +30,8 @@ struct key_hasher {
 struct key_entry key_entry_of(const struct key_hasher *hasher, struct str key, int32_t partition,
                               int64_t timestamp);
 
+int64_t key_timestamp(const struct key_entry *entry); /* 0: the record has none. */
+
 static inline int key_compare(const struct key_entry *a, const struct key_entry *b)
 {
     int part = a->hash[0] == b->hash[0];
