@@ -42,3 +42,12 @@ int64_t image_table_needs(const struct image *image, const struct topic *topic, 
 
     return is_written ? image_table_position(image, table.id, partition) : INT64_MAX;
 }
+
+int64_t image_table_needs_tombstones(const struct image *image, struct uuid topic_id, int32_t partition)
+{
+    struct table_record table;
+    bool has_keyed_rows = image_current_table(image, topic_id, &table) && table_has_fixed_mode(&table) &&
+                          table.commit.mode != TABLE_APPENDS;
+
+    return has_keyed_rows ? image_table_position(image, table.id, partition) : INT64_MAX;
+}

@@ -28,4 +28,7 @@ int64_t image_table_position(const struct image *image, struct uuid table_id, in
 /* The first offset that the topic's table lacks. INT64_MAX: no table is written, or the level is too low. */
 int64_t image_table_needs(const struct image *image, const struct topic *topic, int32_t partition);
 
+/* Likewise for a table with upserts, also while it is disabled: without a tombstone it would keep the row. */
+int64_t image_table_needs_tombstones(const struct image *image, struct uuid topic_id, int32_t partition);
+
 #endif

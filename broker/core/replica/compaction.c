@@ -70,7 +70,7 @@ static void tell(const struct compaction *compaction)
               (long long)cleaner->filter.keys_end, (long long)cleaner->size_before,
               (long long)cleaner->size_after,
               (long long)(env_now(compaction->replicas->env) - compaction->begun_ms),
-              cleaner->filter.awaited ? "kept until all replicas are in sync" : "by age");
+              cleaner->filter.awaited ? "kept for a replica or the table" : "by age");
 }
 
 static void finish(struct compaction *compaction)
@@ -171,7 +171,7 @@ static void begin(struct replicas *replicas, struct partition *partition, const 
         .horizon_lead_ms = (lead_ms > 0 ? lead_ms : 0) + gaps_ms,
         .only = only,
         .wall_doubted = lead_ms > CLOCK_IGNORED_MS,
-        .awaited = lacks_replica(partition),
+        .awaited = lacks_replica(partition) || retention_wait_keeps_tombstones(partition, need->to),
         .map_bytes = (size_t)(map_bytes < MAP_BYTES_MIN ? MAP_BYTES_MIN
                               : map_bytes < INT32_MAX   ? map_bytes
                                                         : INT32_MAX),

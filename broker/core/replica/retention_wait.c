@@ -244,6 +244,12 @@ int64_t retention_wait_cleanable(const struct partition *partition)
     return partition->dir->is_short ? INT64_MAX : table_needs(partition);
 }
 
+bool retention_wait_keeps_tombstones(const struct partition *partition, int64_t end_offset)
+{
+    const struct image *image = partition->replicas->settings->image;
+    return image_table_needs_tombstones(image, partition->topic_id, partition->index) < end_offset;
+}
+
 void retention_wait_on_compaction(struct partition *partition, int64_t end_offset)
 {
     report_loss(partition, (struct segment_need){READER_TABLE, table_needs(partition)}, end_offset);

@@ -77,6 +77,7 @@ void retention_wait_for(struct partition *partition, unsigned readers);
 
 /* The offset that compaction may reach. */
 int64_t retention_wait_cleanable(const struct partition *partition);
+bool retention_wait_keeps_tombstones(const struct partition *partition, int64_t end_offset);
 void retention_wait_on_compaction(struct partition *partition, int64_t end_offset); /* One begins. */
 
 /* ---- the control loop ---- */

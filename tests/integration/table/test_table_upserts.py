@@ -98,6 +98,26 @@ def test_a_deleted_key_stays_deleted_when_an_older_record_comes_late(single):
     wait_for_live_rows(single, "t", 1)
 
 
+def test_a_disabled_table_misses_no_tombstone(clusters, tmp_path):
+    cluster = clusters(1, log_cleaner_backoff_ms=100, **table_settings(tmp_path))
+    cluster.registry.wait_ready()
+    cluster.create("t", **UPSERTS, cleanup_policy="compact", delete_retention_ms=0, max_compaction_lag_ms=200)
+    send(cluster, "t", {"key": "kept", "value": "1"}, {"key": "gone", "value": "1"})
+    wait_for_rows(cluster, "t", 2)
+
+    cluster.cairn("config", "set", "--topic", "t", "iceberg.enable=false")
+    wait_for(lambda: describe(cluster, "t")["status"] == "disabled", "the disabled table")
+    send(cluster, "t", {"key": "gone", "value": None})
+
+    # The first compaction gives the tombstone its horizon, and a later one would remove it.
+    for n in range(4):
+        send(cluster, "t", {"key": "other", "value": f"old {n}"}, {"key": "other", "value": "new"})
+        wait_for(lambda n=n: f"old {n}" not in cluster.cairn("consume", "t", "--exit-at-end").stdout, "a compaction")
+
+    cluster.cairn("config", "set", "--topic", "t", "iceberg.enable=true")
+    wait_for_live_rows(cluster, "t", 2)
+
+
 def test_a_file_of_mostly_replaced_rows_is_rewritten(single):
     single.create("t", **UPSERTS)
     send(single, "t", *({"key": str(n % 5), "value": str(n)} for n in range(100)))
