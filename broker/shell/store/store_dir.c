@@ -2,9 +2,9 @@
  * store_dir.c - a directory as the object store: one file for each key.
  *
  * A put writes KEY~RANDOM, syncs it, renames it, and syncs the directories above. No key has a '~', so a list
- * never shows such a file; it removes those that a crash has left. Several processes share the directory, and
- * each removes subdirectories that become empty. The root is never created again once the store is open: if
- * it is gone, as when a mount is, that is an error and not an empty store.
+ * never shows such a file; it removes those whose writer's lock is gone. Several processes share the
+ * directory, and each removes subdirectories that become empty. The root is never created again once the
+ * store is open: if it is gone, as when a mount is, that is an error and not an empty store.
  *
  * THE MARKER is a file in the root, which tells the store from an empty mount point. A broker creates it with
  * its first object, unless the cluster has segments already. From then on a root without it counts as gone.
@@ -29,6 +29,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -237,17 +238,18 @@ static enum err dir_put(struct store *store, const char *key, const struct store
     struct writing writing = {dir, path, create_file(dir, temporary), why, false};
     if (writing.fd < 0)
         return fail(dir, "create", path, why);
+    (void)flock(writing.fd, LOCK_EX); /* Without locks, is_abandoned() goes by the file's age. */
     if (!body->data && body->size >= STORE_PIECE_BYTES)
         bypass_page_cache(&writing);
     err = store_body_scan(body, write_piece, &writing, why);
     if (!err && fdatasync(writing.fd))
         err = fail(dir, "sync", path, why);
-    if (close_briefly_opened(writing.fd) && !err)
-        err = fail(dir, "write", path, why);
     if (!err) /* The mount may have gone just before the file was created. */
         err = check_marker(store, key, why);
     if (!err && rename(temporary, path))
         err = fail(dir, "create", path, why);
+    if (close_briefly_opened(writing.fd) && !err)
+        err = fail(dir, "write", path, why);
     if (!err)
         return sync_parents(dir, path, why);
     unlink(temporary);
@@ -321,12 +323,32 @@ static bool is_wanted(const struct listing *listing, const struct batch *batch, 
     return key[size - 1] == '/' ? strncmp(key, listing->after, size) >= 0 : strcmp(key, listing->after) > 0;
 }
 
-/* The directory's time shows the file system's clock, in case this machine's is ahead. */
-static bool is_abandoned(int fd, const char *name)
+static bool is_unlocked(const char *path)
 {
+    int fd = file_cache_open_briefly(path, O_RDONLY);
+    if (fd < 0)
+        return false;
+
+    bool has_lock = flock(fd, LOCK_SH | LOCK_NB) == 0;
+    close_briefly_opened(fd);
+    return has_lock;
+}
+
+/*
+ * A writer holds a lock from before its first byte until the rename. Without that evidence the age counts:
+ * the directory's time shows the file system's clock, in case this machine's is ahead.
+ */
+static bool is_abandoned(const struct dir_store *store, const char *base, int fd, const char *name)
+{
+    char key[STORE_KEY_MAX + NAME_MAX], path[PATH_MAX];
     struct stat file, dir;
     if (fstatat(fd, name, &file, 0) != 0 || fstat(fd, &dir) != 0)
         return false;
+
+    text_join(key, sizeof key, str_of(base), name);
+    path_of(store, key, path);
+    if (file.st_size > 0 && is_unlocked(path))
+        return true;
     return file.st_mtime < time(NULL) - ABANDONED_SECONDS && file.st_mtime < dir.st_mtime - ABANDONED_SECONDS;
 }
 
@@ -336,7 +358,7 @@ static void take_entry(const struct listing *listing, struct batch *batch, const
     char key[STORE_KEY_MAX];
     struct stat status;
     const char *name = entry->d_name, *tilde = strchr(name, '~');
-    if (tilde && strlen(tilde) == 17 && is_abandoned(fd, name))
+    if (tilde && strlen(tilde) == 17 && is_abandoned(listing->dir, base, fd, name))
         unlinkat(fd, name, 0);
     if (name[0] == '.' || name[strspn(name, STORE_KEY_CHARACTERS)])
         return;

@@ -10,6 +10,7 @@
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -123,6 +124,22 @@ Test(store_dir, unfinished_puts_are_hidden_and_old_ones_removed)
     snprintf(path, sizeof path, "%s/new~0123456789abcdef", root);
     cr_assert_eq(unlink(path), 0);
     cr_assert_eq(rmdir(root), 0);
+}
+
+Test(store_dir, an_unfinished_put_goes_as_soon_as_its_writer_has_ended)
+{
+    char path[PATH];
+    snprintf(path, sizeof path, "%s/new~0123456789abcdef", root);
+    int fd = open(path, O_WRONLY | O_CREAT, 0600);
+    cr_assert_eq(flock(fd, LOCK_EX), 0);
+    cr_assert_eq(write(fd, "a", 1), 1);
+
+    check_list("", "", 9, &(struct buf){0});
+    cr_assert_eq(access(path, F_OK), 0);
+
+    close(fd);
+    check_list("", "", 9, &(struct buf){0});
+    cr_assert_neq(access(path, F_OK), 0);
 }
 
 static int by_text(const void *a, const void *b)
