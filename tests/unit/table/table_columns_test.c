@@ -215,6 +215,17 @@ Test(table_columns, an_alias_renames_a_column_once)
     cr_assert_str_eq(table_values("new"), "1 2 3");
 }
 
+Test(table_columns, a_name_that_only_changes_its_case_keeps_its_column)
+{
+    append_avro(FIELD("userid", "int"), "{'userid':1}");
+    append_avro(FIELD("userId", "int"), "{'userId':2}");
+    cr_assert_str_eq(table_columns(), "userId: int");
+    cr_assert_str_eq(table_values("userId"), "1 2");
+
+    append_avro(FIELD("USERID", "string"), "{'USERID':'3'}");
+    cr_assert_str_eq(table_notes(), "userId lacks USERID_2");
+}
+
 Test(table_columns, a_protobuf_field_is_followed_by_its_number)
 {
     append_protobuf("int32 a = 1;", "{'a':1}");

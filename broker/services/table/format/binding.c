@@ -11,7 +11,7 @@
 
 enum { SOURCE_SIZE_MAX = 1100, INTEGER_DIGITS_MAX = 18 };
 
-enum match { BY_IDENTITY, BY_LATEST_NAME, BY_ANY_NAME, MATCHES };
+enum match { BY_IDENTITY, BY_LATEST_NAME, BY_ANY_NAME, BY_NAME_IN_ANY_CASE, MATCHES };
 
 struct binder {
     struct columns *columns;
@@ -168,7 +168,9 @@ static bool matches(const struct column *column, const struct shape *type, const
     if (match == BY_LATEST_NAME)
         return is_source(column, 0, field->name) && !has_identity_beside(column, field->identity);
 
-    bool is_named = has_source(column, field->name) || (!column->is_shared && has_alias(column, field));
+    bool is_named = match == BY_NAME_IN_ANY_CASE
+                        ? column_names_clash(column->sources[0], field->name)
+                        : has_source(column, field->name) || (!column->is_shared && has_alias(column, field));
     return is_named && !has_identity_beside(column, field->identity) && !has_other_owner(column, type, field);
 }
 
@@ -221,7 +223,10 @@ static void note_predecessors(const struct binder *binder, const struct members 
 
         if (is_namesake(old, added) && binder->schema_id == 0)
             added->named_by = max_of(added->named_by, old->named_by);
-        if (!is_namesake(old, added) && !old->moved_to && (has_identity(old, field) || has_alias(old, field)))
+
+        bool was_field = has_identity(old, field) || has_alias(old, field) ||
+                         column_names_clash(old->sources[0], field->name);
+        if (!is_namesake(old, added) && !old->moved_to && was_field)
             old->moved_to = added->id;
     }
 }

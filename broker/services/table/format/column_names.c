@@ -38,6 +38,18 @@ static void fold_case(struct buf *folded, struct str name)
     buf_free(&lower);
 }
 
+bool column_names_clash(struct str a, struct str b)
+{
+    struct buf folded_a = {0}, folded_b = {0};
+    fold_case(&folded_a, a);
+    fold_case(&folded_b, b);
+
+    bool are_alike = str_eq(buf_text(&folded_a), buf_text(&folded_b));
+    buf_free(&folded_a);
+    buf_free(&folded_b);
+    return are_alike;
+}
+
 static void put_plain_name(struct buf *out, const struct column *column)
 {
     if (column->is_of_key)

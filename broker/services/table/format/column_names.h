@@ -16,4 +16,6 @@ void column_take_name(struct columns *columns, struct column *column);
 /* Whether the column has no suffix. */
 bool column_has_plain_name(const struct column *column);
 
+bool column_names_clash(struct str a, struct str b); /* Whether a reader takes them for one name. */
+
 #endif
