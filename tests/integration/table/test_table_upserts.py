@@ -112,7 +112,7 @@ def test_a_disabled_table_misses_no_tombstone(clusters, tmp_path):
     # The first compaction gives the tombstone its horizon, and a later one would remove it.
     for n in range(4):
         send(cluster, "t", {"key": "other", "value": f"old {n}"}, {"key": "other", "value": "new"})
-        wait_for(lambda n=n: f"old {n}" not in cluster.cairn("consume", "t", "--exit-at-end").stdout, "a compaction")
+        wait_for(lambda n=n: f"old {n}" not in cluster.cairn("consume", "t", "--until-end"), "a compaction")
 
     cluster.cairn("config", "set", "--topic", "t", "iceberg.enable=true")
     wait_for_live_rows(cluster, "t", 2)
