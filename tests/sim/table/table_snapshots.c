@@ -27,7 +27,7 @@ static struct named_object *need(struct world *world, const struct checked_table
 {
     struct map *objects = &world->truth->tables->objects;
     struct named_object *object = map_get_str(objects, str_of(key));
-    if (!object && (!table_store_peek(world, key) || !strstr(key, table->prefix)))
+    if (!object && (!table_store_peek(world, key) || !text_starts_with(key, table->prefix)))
         world_fail(world, "W3", "commit %lld of %s names %s, which that table does not have",
                    (long long)table->record.commit.sequence, table->prefix, key);
 
@@ -45,6 +45,7 @@ struct named_object *table_need(struct world *world, const struct checked_table 
                                 struct object_name name)
 {
     char key[STORE_KEY_MAX];
+    verify(table != NULL);
     text_join(key, sizeof key, str_of(table->prefix), object_key_of(name).text);
     return need(world, table, key);
 }
