@@ -451,7 +451,10 @@ static void begin_sweep(struct table_run *run)
     pause_ms = min_of(pause_ms, TABLE_SWEEP_MS_MAX);
 
     run->floor = floor_of(run);
-    bool has_garbage = run->floor.sequence > table->swept_sequence;
+
+    /* A put that was given up can arrive after the last sweep, and its rows have to be erased too. */
+    bool erases = state_has_upserts(run->loaded->state) && run_ages(run).erased_before_ms > INT64_MIN;
+    bool has_garbage = run->floor.sequence > (erases ? 0 : table->swept_sequence);
     if (!has_garbage || (table->swept_sequence && now_of(run) - table->swept_ms < pause_ms)) {
         table_trouble_clear(&table->upkeep_trouble);
         end(run);
