@@ -175,12 +175,16 @@ static void begin_entry(struct manifest_writer *self, struct entry entry)
     buf_put_varint(out, entry.size);
 }
 
+/* A file that goes has no bounds, as they may be the values of an erased row. */
 static void put_data_entry(struct manifest_writer *self, const struct table_state_file *file, bool is_removed)
 {
+    const struct table_state_file unbounded = {0};
+
     begin_entry(self, (struct entry){object_of_file(file), file->rows, file->size, is_removed});
     put_sizes(&self->block, file);
     for (int metric = 0; metric < METRICS; metric++)
-        put_metric(&self->block, file, (enum metric)metric);
+        put_metric(&self->block, is_removed && metric >= LOWER_BOUNDS ? &unbounded : file,
+                   (enum metric)metric);
 }
 
 /* Both bounds of the path are the data file's, by which readers know that it applies to no other. */
