@@ -223,7 +223,9 @@ Test(table_columns, a_name_that_only_changes_its_case_keeps_its_column)
     cr_assert_str_eq(table_values("userId"), "1 2");
 
     append_avro(FIELD("USERID", "string"), "{'USERID':'3'}");
-    cr_assert_str_eq(table_notes(), "userId lacks USERID_2");
+    cr_assert_str_eq(table_values("USERID"), "- - 3");
+    cr_assert_str_eq(table_values("USERID_2"), "1 2 -");
+    cr_assert_str_eq(table_notes(), "USERID lacks USERID_2");
 }
 
 Test(table_columns, a_protobuf_field_is_followed_by_its_number)

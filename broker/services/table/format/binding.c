@@ -223,10 +223,7 @@ static void note_predecessors(const struct binder *binder, const struct members 
 
         if (is_namesake(old, added) && binder->schema_id == 0)
             added->named_by = max_of(added->named_by, old->named_by);
-
-        bool was_field = has_identity(old, field) || has_alias(old, field) ||
-                         column_names_clash(old->sources[0], field->name);
-        if (!is_namesake(old, added) && !old->moved_to && was_field)
+        if (!is_namesake(old, added) && !old->moved_to && (has_identity(old, field) || has_alias(old, field)))
             old->moved_to = added->id;
     }
 }
@@ -296,9 +293,21 @@ static int by_name(const void *a, const void *b)
                    (*(const struct binding *const *)b)->shape->name);
 }
 
+/* A column whose name differs only in its case becomes a namesake, since readers cannot tell the two apart.
+ */
+static void adopt_case(struct binder *binder, const struct members *members, const struct shape *field)
+{
+    for (struct column *old = members->parent->first_child; old; old = old->next)
+        if (is_free(members, old) && column_names_clash(old->sources[0], field->name) &&
+            !serves_others(old, members->shape, field) && add_source(binder, old, field->name))
+            rename_column(binder, old, field->name);
+}
+
 static void add_member(struct binder *binder, struct members *members, int32_t index)
 {
     const struct shape *field = &members->shape->children[index];
+    adopt_case(binder, members, field);
+
     struct column *column = add_column(binder, members->parent, STR(""), field);
     column->is_of_key = members->are_of_key;
     take(members, index, column);
