@@ -119,6 +119,8 @@ def test_after_a_gap_the_backup_is_current_at_once(clusters, tmp_path, nodes, ev
 
     assert not backup_findings(cluster)
     started = time.monotonic()
+    if event == "step":  # Until the nodes have noticed the step, the backup is current by the time before it.
+        wait_for(lambda: preview(cluster.nodes[1], "--new")["cut_ms"] > (time.time() + HOUR_S) * 1000, "a cut after the step")
     wait_for(lambda: status_of(cluster)["state"] == "current", "a current backup")
     assert time.monotonic() - started < 30, "a regular round comes after 75 s"
     assert restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > (time.time() + MONTH_S - HOUR_S) * 1000

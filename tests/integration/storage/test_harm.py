@@ -99,7 +99,14 @@ def test_a_first_segment_that_is_missing_after_a_crash_comes_back(clusters):
     writer = fill(cluster, "t")
     victim = cluster.leader("t")
     points = victim.disks[0] + "/recovery-point-offset-checkpoint"
-    wait_for(lambda: os.path.exists(points) and b"\nt 0 %d\n" % len(writer.finish()) in read(points), "the checkpoint")
+    last_base = int(Path(max(glob.glob(victim.disks[0] + "/t-0/*.log"))).stem)
+
+    # The last batches may be durable in the journal alone, and then stay beyond the recovery point.
+    def has_closed_segments():
+        found = os.path.exists(points) and re.search(rb"\nt 0 (\d+)\n", read(points))
+        return found and int(found[1]) >= last_base > 0
+
+    wait_for(has_closed_segments, "the checkpoint")
     victim.kill()
     os.remove(victim.disks[0] + "/t-0/%020d.log" % 0)
     victim.start()
