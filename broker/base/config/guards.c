@@ -24,7 +24,7 @@ static const struct java_guard {
     {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
      "set it to org.apache.kafka.metadata.authorizer.StandardAuthorizer, and write the rules as ACLs", false},
     {"create.topic.policy.class.name", "",
-     "remove the key to run without the policy, and limit who creates topics with ACLs", false},
+     "remove the key, and limit topics with topic.policy.*, and who creates them with ACLs", false},
     {"alter.config.policy.class.name", "",
      "remove the key to run without the policy, and limit who alters configs with ACLs", false},
     {"client.quota.callback.class", "", "remove the key, and set the quotas with kafka-configs", false},

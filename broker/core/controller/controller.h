@@ -110,7 +110,8 @@ struct controller {
                     struct str name, bool quiet);
         const void *who;
     } asker;
-    struct observer { /* Is shown each record that is decided for that request. All zero: nobody is. */
+    bool serves_super_user; /* super.users names whoever asks, with or without an authorizer. */
+    struct observer {       /* Is shown each record that is decided for that request. All zero: nobody is. */
         void (*decided)(const void *who, const struct meta_record *record);
         const void *who;
     } observer;

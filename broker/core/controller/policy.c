@@ -12,6 +12,7 @@ struct next_topic next_topic_of(const struct controller *controller, enum topic_
     if (topic && topic->partition_count > 0) {
         next.partition_count = topic->partition_count;
         next.replication_factor = topic->partitions[0].replicas.count - topic->partitions[0].removing.count;
+        next.former_factor = next.replication_factor;
     }
     return next;
 }

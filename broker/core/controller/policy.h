@@ -26,6 +26,7 @@ struct next_topic {
     struct str new_name; /* The name that clients use afterwards. */
     int32_t partition_count;
     int32_t replication_factor; /* For TOPIC_REASSIGN, that of the partition that moves. */
+    int32_t former_factor;      /* The same before the request. */
     const struct config_edit *edits;
     int32_t edit_count;
 };

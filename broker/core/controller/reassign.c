@@ -14,6 +14,7 @@
 #include "broker/core/controller/default_factor.h"
 #include "broker/core/controller/policy.h"
 #include "common/bugs.h"
+#include "common/minmax.h"
 
 static void forget_move(struct meta_partition *next)
 {
@@ -127,6 +128,7 @@ static int16_t start(struct controller *controller, const struct topic *topic, s
     }
     struct next_topic moved = next_topic_of(controller, TOPIC_REASSIGN, str_of(topic->name));
     moved.replication_factor = count;
+    moved.former_factor = min_of(origin.count, meta_target(&topic->partitions[next->index]).count);
     int16_t error = policies_check_topic(controller, &moved, arena, message);
     if (error)
         return error;

@@ -121,6 +121,13 @@ static bool may_ask(const void *who, enum acl_operation operation, enum acl_reso
     return may_by_acls(who, operation, resource, name, quiet);
 }
 
+/* A broker is usually a super user, but the dead-letter topics that it creates are a client's choice. */
+static bool is_of_super_user(const struct controller_api *api, const struct request *request)
+{
+    return map_get_str(&api->view->acl_rules.super_users, request_user(request)) &&
+           !str_is(request->client_id, "cairn-broker");
+}
+
 #define ADMIN_HANDLER(name, response_type, spread, call)                    \
     void handle_##name(struct controller_api *api, struct request *request) \
     {                                                                       \
@@ -132,7 +139,9 @@ static bool may_ask(const void *who, enum acl_operation operation, enum acl_reso
         controller->observer = (struct observer){audit_change, request};    \
         controller->deletions.client = request_who(request);                \
         controller->deletions.user = controller->deletions.client.user;     \
+        controller->serves_super_user = is_of_super_user(api, request);     \
         call;                                                               \
+        controller->serves_super_user = false;                              \
         controller->deletions.user = STR_NULL;                              \
         controller->deletions.client = (struct acl_who){0};                 \
         controller->observer = (struct observer){0};                        \
