@@ -439,6 +439,7 @@ enum err node_create(struct env *env, const struct config *config, struct node *
             init_coordinators(node);
             telemetry_init(&node->telemetry);
             node->apis = new_apis(node);
+            node->admin->meters = api_meters(node->apis);
             lifecycle_start(&node->registration, trusted);
             quorum_start(&node->quorum);
             *out = node;

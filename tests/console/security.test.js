@@ -74,6 +74,7 @@ test("creates and deletes a user, an ACL and a quota", async (page, cluster) => 
     await fill(page, { User: "bob", producer_byte_rate: "2048" });
     await submit(page, "Save");
     await see(row(page, "User bob"), "2 KiB/s");
+    await see(row(page, "User bob"), "0 B/s in use");
     await click(page, "Delete User bob");
     await submit(page, "Delete quota");
     await row(page, "User bob").waitFor({ state: "detached" });

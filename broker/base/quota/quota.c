@@ -55,6 +55,17 @@ void quota_entity_parse(struct str text, struct quota_entity *entity)
 
 /* ---- rates ---- */
 
+struct quota_name {
+    char text[QUOTA_ENTITY_MAX];
+    int32_t size;
+};
+
+struct named_rate {
+    struct rate rate; /* First. */
+    int32_t name_size;
+    char name[];
+};
+
 void quotas_init(struct quotas *quotas, const struct config *config)
 {
     double window = (double)config_int(config, "quota.window.size.seconds");
@@ -69,7 +80,7 @@ void quotas_init(struct quotas *quotas, const struct config *config)
  * has a rate of his own, which his clients share unless clients are named as well.
  */
 static double find_rate(const struct image *image, enum quota_kind kind, const struct quota_user *who,
-                        struct quota_entity *sharers)
+                        struct quota_entity *sharers, struct quota_name *name)
 {
     const struct str none = STR_NULL;
     const struct quota_entity orders[] = {
@@ -87,11 +98,11 @@ static double find_rate(const struct image *image, enum quota_kind kind, const s
     const struct quota_entity *list = kind == QUOTA_CONNECT ? places : orders;
     size_t count = kind == QUOTA_CONNECT ? countof(places) : countof(orders);
     for (size_t i = 0; i < count; i++) {
-        char text[QUOTA_ENTITY_MAX];
-        const char *value =
-            image_config(image, RESOURCE_QUOTA, quota_entity_print(&list[i], text), quota_keys[kind]);
+        struct str text = quota_entity_print(&list[i], name->text);
+        const char *value = image_config(image, RESOURCE_QUOTA, text, quota_keys[kind]);
         if (!value)
             continue;
+        name->size = text.size;
         bool user = list[i].user.size >= 0 || list[i].any_user;
         bool client = list[i].client_id.size >= 0 || list[i].any_client_id;
         *sharers = (struct quota_entity){.user = user ? who->user : none,
@@ -121,7 +132,7 @@ void quotas_sweep(struct quotas *quotas, int64_t now_ms)
 
 /* Yields the limit, and in `key` who shares it. */
 static double find_quota(const struct image *image, enum quota_kind kind, const struct quota_user *asking,
-                         char text[1 + QUOTA_ENTITY_MAX], struct str *key)
+                         char text[1 + QUOTA_ENTITY_MAX], struct str *key, struct quota_name *name)
 {
     struct quota_user who = *asking;
     struct quota_entity sharers;
@@ -129,7 +140,7 @@ static double find_quota(const struct image *image, enum quota_kind kind, const 
         who.client_id.size = QUOTA_NAME_MAX;
     if (who.user.size > QUOTA_NAME_MAX)
         who.user.size = QUOTA_NAME_MAX;
-    double per_second = find_rate(image, kind, &who, &sharers);
+    double per_second = find_rate(image, kind, &who, &sharers, name);
     text[0] = (char)kind;
     *key = (struct str){text, per_second > 0 ? 1 + quota_entity_print(&sharers, text + 1).size : 1};
     return per_second;
@@ -139,8 +150,9 @@ bool quota_hash(const struct image *image, enum quota_kind kind, const struct qu
 {
     char text[1 + QUOTA_ENTITY_MAX];
     struct str key;
+    struct quota_name name;
     struct prng prng = {0};
-    double per_second = find_quota(image, kind, who, text, &key);
+    double per_second = find_quota(image, kind, who, text, &key, &name);
     for (int32_t i = 1; i < key.size; i++)
         prng.state = prng.state * 31 + (uint8_t)text[i];
     *hash = prng_next(&prng);
@@ -154,16 +166,30 @@ struct rate *quota_of(struct quotas *quotas, const struct image *image, enum quo
         return NULL;
     char text[1 + QUOTA_ENTITY_MAX];
     struct str key;
-    double per_second = find_quota(image, kind, who, text, &key);
+    struct quota_name name;
+    double per_second = find_quota(image, kind, who, text, &key, &name);
     if (per_second <= 0)
         return NULL;
-    struct rate *rate = map_get_str(&quotas->rates, key);
-    if (!rate) {
-        rate = mem_zalloc(sizeof *rate);
-        map_put_str(&quotas->rates, key, rate);
+
+    /* The key has the name's parts, or the client's own in place of the defaults, which may be null. */
+    size_t room = (size_t)key.size + sizeof "client-id*\nuser*\n";
+    struct named_rate *named = map_get_str(&quotas->rates, key);
+    if (!named) {
+        named = mem_zalloc(sizeof *named + room);
+        map_put_str(&quotas->rates, key, named);
     }
-    rate_set(rate, per_second, quotas->saved_s[kind], now_ms);
-    return rate;
+
+    verify((size_t)name.size <= room);
+    memcpy(named->name, name.text, (size_t)name.size);
+    named->name_size = name.size;
+    rate_set(&named->rate, per_second, quotas->saved_s[kind], now_ms);
+    return &named->rate;
+}
+
+struct str quota_name_of(const struct rate *rate)
+{
+    const struct named_rate *named = (const void *)rate;
+    return (struct str){named->name, named->name_size};
 }
 
 void quotas_free(struct quotas *quotas)

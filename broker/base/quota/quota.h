@@ -35,6 +35,8 @@ void quotas_init(struct quotas *quotas, const struct config *config);
 /* What he may use, up to date and his until quotas_sweep(); NULL: there is no limit. */
 struct rate *quota_of(struct quotas *quotas, const struct image *image, enum quota_kind kind,
                       const struct quota_user *who, int64_t now_ms);
+/* The quota that quota_of() has found for this rate, as quota_entity_print() names it. */
+struct str quota_name_of(const struct rate *rate);
 /* false: there is no limit. `hash` is the same for all who share it, whatever its kind. */
 bool quota_hash(const struct image *image, enum quota_kind kind, const struct quota_user *who,
                 uint64_t *hash);

@@ -13,6 +13,7 @@
 #include "broker/front/api/admin/describer.h"
 
 struct apis;
+struct meters;
 struct partition;
 
 /* The components that handlers work with. Each family is given those that it uses. */
@@ -38,7 +39,8 @@ struct api_parts {
 /* Becomes the owner of parts->server, and sets its callbacks other than on_closed. */
 struct apis *api_new(const struct api_parts *parts);
 void api_close(struct apis *all); /* Ends the requests that wait. All connections must be closed. */
-void api_free(struct apis *all);  /* After the last call to another node has ended. */
+const struct meters *api_meters(const struct apis *all); /* They live until api_free(). */
+void api_free(struct apis *all);                         /* After the last call to another node has ended. */
 
 /* The same for a data loop, which has only the requests of routing.h, and the parts that those need. */
 struct apis *api_new_for_loop(const struct api_parts *parts);

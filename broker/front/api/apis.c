@@ -1,6 +1,7 @@
 /* apis.c - the families of handlers are wired, settled and freed; see api.h. */
 #include "broker/front/api/apis.h"
 
+#include "broker/base/quota/meters.h"
 #include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/partition.h"
 #include "broker/front/api/common/auto_topics.h"
@@ -104,6 +105,7 @@ struct apis *api_new_for_loop(const struct api_parts *parts)
     parts->server->on_reply = throttle_reply;
     parts->server->route_own_call = coordinator_route_own_call;
     parts->server->loop->api = &all->common;
+    all->common.meters = parts->server->loop->loops->control.api->meters;
     all->metadata.control = parts->server->loop->loops->control.api->families.metadata;
     produce_init(&all->produce);
     fetch_init(&all->fetch);
@@ -118,11 +120,17 @@ struct apis *api_new_for_loop(const struct api_parts *parts)
 struct apis *api_new(const struct api_parts *parts)
 {
     struct apis *all = api_new_for_loop(parts);
+    all->admin.meters = all->common.meters = mem_zalloc(sizeof(struct meters));
     all->produce.astray = &all->metadata.astray;
     all->produce.id_checks = id_checks_new(parts->runtime, parts->server->loop, parts->registry);
     parts->server->on_open = on_open;
     parts->quorum->channel.admin.is_wanted = forward_is_wanted;
     return all;
+}
+
+const struct meters *api_meters(const struct apis *all)
+{
+    return all->common.meters;
 }
 
 void api_close_loop(struct apis *all)
@@ -158,6 +166,8 @@ void api_free(struct apis *all)
     id_checks_free(all->produce.id_checks);
     produce_free(&all->produce);
     quotas_free(&all->common.quotas);
+    if (all->common.loop->number == CONTROL_LOOP)
+        meters_free(all->common.meters);
     mem_free(all);
 }
 

@@ -39,6 +39,7 @@ struct admin {
     struct replicas *replicas;
     struct coordinators *coordinators;
     struct telemetry *telemetry;
+    const struct meters *meters;
     struct remote_store *remote;
     struct mirrors *mirrors;
     const struct registry *registry;

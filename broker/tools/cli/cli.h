@@ -80,6 +80,9 @@ void cli_config_note_effect(const char *name); /* Warns if this broker config do
 int cli_user_add(const struct args *args);
 int cli_user_list(const struct args *args);
 int cli_user_remove(const struct args *args);
+int cli_quota_set(const struct args *args);
+int cli_quota_list(const struct args *args);
+int cli_quota_delete(const struct args *args);
 int cli_token_create(const struct args *args);
 int cli_token_list(const struct args *args);
 int cli_token_renew(const struct args *args);

@@ -41,6 +41,13 @@
     "path or the $ref\n"                                                                                  \
     "--normalize\tNormalize the schema first\n"
 
+#define HELP_WHOSE_QUOTA                                                \
+    "--user NAME\tThe quota of this user\n"                             \
+    "--client-id ID\tOf this client id; can be combined with a user\n"  \
+    "--ip ADDRESS\tOf this address\n"                                   \
+    "--default-user\tOf each user that has none of its own\n"           \
+    "--default-client-id\tOf each client id that has none of its own\n" \
+    "--default-ip\tOf each address that has none of its own\n"
 #define HELP_MECHANISM "--mechanism M\tSCRAM-SHA-256 or SCRAM-SHA-512\n"
 
 #define HELP_MIRROR                                                                      \
@@ -198,6 +205,21 @@ static const struct help_details details[] = {
     {"user add", NULL, HELP_MECHANISM, "cairn user add alice < password.txt\n"},
     {"user list", NULL, "", "cairn user list\n"},
     {"user remove", NULL, HELP_MECHANISM, "cairn user remove alice\n"},
+    {"quota set", NULL,
+     HELP_WHOSE_QUOTA
+     "Keys, each for one broker:\n"
+     "producer_byte_rate\tBytes per second\n"
+     "consumer_byte_rate\tBytes per second\n"
+     "request_percentage\tPercent of one thread's time\n"
+     "controller_mutation_rate\tPartitions created or deleted per second, in the whole cluster\n"
+     "connection_creation_rate\tNew connections per second; only for addresses\n",
+     "cairn quota set producer_byte_rate=1048576 --user alice\n"},
+    {"quota list",
+     "List the quotas with their use over the last 10 to 15 seconds. A limit holds for each broker, so "
+     "compare it "
+     "with BUSIEST_BROKER. THROTTLED is the mean number of paused connections.",
+     "", "cairn quota list\n"},
+    {"quota delete", NULL, HELP_WHOSE_QUOTA, "cairn quota delete --user alice\n"},
     {"token create", NULL,
      "--owner USER\tThe user that the token stands for (default: you)\n"
      "--renewer USER\tAnother user who may renew it; can be repeated\n"

@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define WHOSE_QUOTA \
+    "[--user NAME] [--client-id ID] [--ip ADDRESS] [--default-user] [--default-client-id] [--default-ip]"
 #define WHOSE_SETTINGS "[--topic TOPIC] [--group GROUP] [--broker ID] [--all-brokers]"
 
 #define OF_WHAT "[--topic NAME]... [--group NAME]... [--transaction ID]... [--cluster] [--prefix]"
@@ -114,6 +116,11 @@ const struct command commands[] = {
      "Create or update a user's SCRAM credentials; the password is the first line of standard input"},
     {"user list", cli_user_list, "", "List users that have SCRAM credentials"},
     {"user remove", cli_user_remove, "NAME [--mechanism M]", "Delete a user's SCRAM credentials"},
+    {"quota set", cli_quota_set, "KEY=VALUE... " WHOSE_QUOTA,
+     "Set quotas of a user, a client id, both, or an address"},
+    {"quota list", cli_quota_list, "", "List the quotas, each with its present use on all brokers"},
+    {"quota delete", cli_quota_delete, "[KEY...] " WHOSE_QUOTA,
+     "Delete the named quotas of a user, a client id, both, or an address, or all of them"},
     {"token create", cli_token_create, "[--owner USER] [--renewer USER]... [--lifetime TIME]",
      "Create a delegation token; clients log in by SCRAM with its id and password, and tokenauth=true"},
     {"token list", cli_token_list, "[USER...]", "List delegation tokens and their expiry times"},

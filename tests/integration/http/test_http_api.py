@@ -149,7 +149,8 @@ def test_quotas(shared: Cluster) -> None:
     entity = {"user": "ann", "clientId": None}
     one.call("PATCH", "/v1/quotas", {"entity": entity, "values": {"producer_byte_rate": 1024, "request_percentage": 2.5}}, 204)
     one.call("PATCH", "/v1/quotas", {"entity": entity, "values": {"producer_byte_rate": None}}, 204)
-    assert two.get("/v1/quotas") == {"quotas": [{"entity": entity, "values": {"request_percentage": 2.5}}]}
+    assert two.get("/v1/quotas") == {"unreachable": [], "quotas": [{
+        "entity": entity, "values": {"request_percentage": 2.5}, "use": {"request_percentage": {"total": 0, "busiestBroker": 0, "throttled": 0}}}]}
     assert error(one, "PATCH", "/v1/quotas", {"entity": entity, "values": {"connection_creation_rate": 1}}) == INVALID
 
 

@@ -13,6 +13,7 @@ struct admin_api {
     struct listener_auth *auth;
     struct replicas *replicas;
     struct telemetry *telemetry;
+    const struct meters *meters;
     struct remote_store *remote;
     struct mirrors *mirrors;
     struct registry *registry;

@@ -1,4 +1,5 @@
 /* client_quotas.c - DescribeClientQuotas. */
+#include "broker/base/quota/meters.h"
 #include "broker/front/api/admin/admin_api.h"
 #include "common/address.h"
 
@@ -46,8 +47,31 @@ static void describe(const struct config_set *set, const struct quota_entity *en
     wire_array(arena, &out->values, describe_client_quotas_response_value, (int32_t)set->values.count);
     out->values.count = 0;
     for (size_t at = 0; map_next_key(&set->values, &at, &key, &value);)
-        out->values.items[out->values.count++] =
-            (struct describe_client_quotas_response_value){arena_str(arena, key), strtod(value, NULL)};
+        out->values.items[out->values.count++] = (struct describe_client_quotas_response_value){
+            .key = arena_str(arena, key), .value = strtod(value, NULL)};
+}
+
+/* `meter` is NULL if the quota may have been used, and has found no room for one. */
+static void put_use(const struct meter *meter, int64_t now_ms,
+                    struct describe_client_quotas_response_entry *out)
+{
+    for (int32_t i = 0; i < out->values.count; i++) {
+        struct describe_client_quotas_response_value *value = &out->values.items[i];
+        value->use = -1;
+        for (enum quota_kind kind = 0; meter && kind < QUOTA_KINDS; kind++)
+            if (str_is(value->key, quota_keys[kind])) {
+                value->use = meter_in_quota_unit(kind, tally_rate(&meter->used[kind], now_ms));
+                value->throttled = tally_rate(&meter->throttled_ms[kind], now_ms) / 1000;
+            }
+    }
+}
+
+static bool is_in_use(const struct meter *meter, int64_t now_ms)
+{
+    for (int kind = 0; kind < QUOTA_KINDS; kind++)
+        if (tally_rate(&meter->used[kind], now_ms) > 0 || tally_rate(&meter->throttled_ms[kind], now_ms) > 0)
+            return true;
+    return false;
 }
 
 static bool has_twin(const struct describe_client_quotas_request *asked)
@@ -92,15 +116,29 @@ void handle_describe_client_quotas(struct admin_api *api, struct request *reques
     wire_array(arena, &response->entries, describe_client_quotas_response_entry,
                (int32_t)api->view->image->quota_count);
     response->entries.count = 0;
+    response->has_use = asked->only_use;
+
+    int64_t now = env_now(api->runtime->env);
+    bool overflows = is_in_use(&api->meters->quotas.overflow, now);
     for (size_t at = 0; map_next(&api->view->image->configs, &at, &set);) {
         struct quota_entity entity;
         if (set->type != RESOURCE_QUOTA)
             continue;
+        const struct meter *meter = meter_find(&api->meters->quotas, str_of(set->name));
+        if (asked->only_use && !meter && !overflows)
+            continue;
+
         quota_entity_parse(str_of(set->name), &entity);
-        if (part_fits(asked, "user", entity.user, entity.any_user) &&
-            part_fits(asked, "client-id", entity.client_id, entity.any_client_id) &&
-            part_fits(asked, "ip", entity.ip, entity.any_ip))
-            describe(set, &entity, arena, &response->entries.items[response->entries.count++]);
+        if (!part_fits(asked, "user", entity.user, entity.any_user) ||
+            !part_fits(asked, "client-id", entity.client_id, entity.any_client_id) ||
+            !part_fits(asked, "ip", entity.ip, entity.any_ip))
+            continue;
+
+        struct describe_client_quotas_response_entry *out =
+            &response->entries.items[response->entries.count++];
+        describe(set, &entity, arena, out);
+        if (asked->only_use)
+            put_use(meter, now, out);
     }
     request_reply(request, response);
 }

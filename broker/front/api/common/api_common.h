@@ -45,6 +45,7 @@ struct api_common {
     const void *(*join_configs)(struct request *request, const void *others); /* local_configs_join() */
 
     struct quotas quotas;
+    struct meters *meters;         /* The same for all loops. */
     struct list seekers;           /* Who wants to know a leader or coordinator, in seekers.c. */
     struct list retries;           /* Who waits for the next controller, in envelope.c. */
     struct map txn_questions;      /* In txn_guard.c, */

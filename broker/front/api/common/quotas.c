@@ -1,6 +1,8 @@
 /* quotas.c - see quotas.h. */
 #include "broker/front/api/common/quotas.h"
 
+#include "broker/base/net/forwarded.h"
+#include "broker/base/quota/meters.h"
 #include "common/address.h"
 
 enum { SHORT_PAUSE_MS = 1000 };
@@ -112,13 +114,31 @@ static void send_usage(struct usage_report *report, double amount)
     loop_post(report->from->loop, report->to->loop->number, &report->job);
 }
 
+static struct meter *user_meter(struct api_common *common, const struct request *request)
+{
+    struct str user = request_user(request);
+    user.size = min_of(user.size, (int32_t)QUOTA_NAME_MAX);
+    return meter_of(&common->meters->users, user);
+}
+
+static struct meter *quota_meter(struct api_common *common, const struct rate *rate)
+{
+    return meter_of(&common->meters->quotas, quota_name_of(rate));
+}
+
 int32_t throttle(struct api_common *common, const struct request *request, enum quota_kind kind,
                  double amount)
 {
     struct rate *rate = request_quota(common, request, kind);
     int64_t now = env_now(common->runtime->env);
+    bool is_metered = amount > 0 && request->conn; /* The user's name goes with the connection. */
+    if (is_metered)
+        tally_add(&user_meter(common, request)->used[kind], (uint64_t)amount, now);
     if (!rate)
         return 0;
+
+    if (is_metered)
+        tally_add(&quota_meter(common, rate)->used[kind], (uint64_t)amount, now);
     rate_take(rate, amount, now);
     bool is_bytes = kind == QUOTA_PRODUCE || kind == QUOTA_FETCH;
     if (is_bytes && amount > 0 && common->loop->loops->started)
@@ -128,11 +148,13 @@ int32_t throttle(struct api_common *common, const struct request *request, enum 
 
 void charge_time(struct api_common *common, struct rate *rate, int64_t begin_ns, struct usage_report *report)
 {
-    enum { NS_PER_PERCENT = 10000000 };
+    enum { NS_PER_PERCENT = 10000000, US_PER_PERCENT = 10000 };
+    int64_t now = env_now(common->runtime->env);
     double used = (double)(env_now_ns(common->runtime->env) - begin_ns) / NS_PER_PERCENT;
     /* Nothing takes a second: the node was halted, or a disk hung. The client cannot help that. */
     used = used < 100 ? used : 100;
-    rate_take(rate, used, env_now(common->runtime->env));
+    tally_add(&quota_meter(common, rate)->used[QUOTA_REQUEST], (uint64_t)(used * US_PER_PERCENT), now);
+    rate_take(rate, used, now);
     limit_debt(rate);
     send_usage(report, used);
 }
@@ -155,6 +177,36 @@ static int32_t *throttle_time_of(const struct request *request, void *response)
     return NULL;
 }
 
+static int64_t pause_end_ms(const struct conn *conn, int64_t now_ms)
+{
+    return timer_is_set(&conn->pause) ? max_of(conn->pause.at_ms, now_ms) : now_ms;
+}
+
+/* The pauses of requests that are in flight together overlap, so only what is added counts. */
+void throttle_pause(struct api_common *common, const struct request *request, enum quota_kind kind,
+                    int32_t ms)
+{
+    if (ms <= 0)
+        return;
+
+    int64_t now = env_now(common->runtime->env), former_end = pause_end_ms(request->conn, now);
+    conn_throttle(request->conn, ms);
+    uint64_t added_ms = (uint64_t)(pause_end_ms(request->conn, now) - former_end);
+
+    const struct rate *rate = request_quota(common, request, kind);
+    tally_add(&user_meter(common, request)->throttled_ms[kind], added_ms, now);
+    if (rate)
+        tally_add(&quota_meter(common, rate)->throttled_ms[kind], added_ms, now);
+}
+
+/* Of the quota for which a handler has put a pause into its response. */
+static enum quota_kind kind_of(const struct request *request)
+{
+    if (request->key == API_PRODUCE)
+        return QUOTA_PRODUCE;
+    return needs_controller(request->key) ? QUOTA_MUTATION : QUOTA_FETCH;
+}
+
 /*
  * KIP-219: the answer leaves at once and says how long the client has to pause, and nothing is read from him
  * until then. Whoever passed the request on does that, not the controller.
@@ -167,11 +219,14 @@ void throttle_reply(struct request *request, void *response)
         return;
     int32_t *told = throttle_time_of(request, response), ms = throttle(common, request, QUOTA_REQUEST, 0);
     ms = ms < SHORT_PAUSE_MS ? ms : SHORT_PAUSE_MS;
-    if (told && *told > ms)
-        ms = *told;
-    else if (told)
+    if (told && *told > ms) {
+        throttle_pause(common, request, kind_of(request), *told);
+        return;
+    }
+
+    if (told)
         *told = ms;
-    conn_throttle(request->conn, ms);
+    throttle_pause(common, request, QUOTA_REQUEST, ms);
 }
 
 /* Whoever comes too often from one address hears nothing for a while, and then that he has to come again. */
@@ -185,9 +240,14 @@ void throttle_connection(struct api_common *common, struct conn *conn)
     if (!rate)
         return;
     rate_take(rate, 1, now);
-    int64_t ms = rate_wait_ms(rate, now);
-    if (ms <= 0)
+    int64_t ms = min_of(rate_wait_ms(rate, now), (int64_t)SHORT_PAUSE_MS);
+    struct meter *meter = quota_meter(common, rate);
+    if (ms <= 0) {
+        tally_add(&meter->used[QUOTA_CONNECT], 1, now);
         return;
+    }
+
     rate_take(rate, -1, now);
-    conn_close_later(conn, ms < SHORT_PAUSE_MS ? ms : SHORT_PAUSE_MS);
+    tally_add(&meter->throttled_ms[QUOTA_CONNECT], (uint64_t)ms, now);
+    conn_close_later(conn, ms);
 }

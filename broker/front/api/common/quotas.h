@@ -18,6 +18,9 @@ struct usage_report *usage_report_new(struct api_common *common, const struct re
 void charge_time(struct api_common *common, struct rate *rate, int64_t begin_ns, struct usage_report *report);
 /* For one answer to a consumer. More than his quota saves up would only make the pause longer. */
 int64_t fetch_bytes_max(struct api_common *common, const struct request *request);
+/* Reads nothing from the request's connection for `ms`, because of a quota of this kind. */
+void throttle_pause(struct api_common *common, const struct request *request, enum quota_kind kind,
+                    int32_t ms);
 void throttle_reply(struct request *request, void *response); /* The server's callback. */
 void throttle_connection(struct api_common *common, struct conn *conn);
 /* The event loop that counts this byte rate quota for all its clients; -1: there is no limit. */

@@ -127,7 +127,7 @@ void handle_produce(struct produce_api *api, struct request *request)
     }
     response->throttle_time_ms = throttle(api->common, request, QUOTA_PRODUCE, (double)request->frame->size);
     if (asked->acks == 0)
-        conn_throttle(request->conn, response->throttle_time_ms);
+        throttle_pause(api->common, request, QUOTA_PRODUCE, response->throttle_time_ms);
     producing->waiting--;
     producing_go_on(producing);
 }

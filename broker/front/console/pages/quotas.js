@@ -1,12 +1,13 @@
-// The client quotas, and the dialogs that set and delete them.
+// The client quotas with their use, and the dialogs that set and delete them.
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, byteRate, rate } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { openDialog } from "../ui/dialog.js";
 import { field, fieldRow, input, optionalNumber, select } from "../ui/form.js";
+import { unreachableNotice } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
-import { addButton, button, empty, loaded, muted, pageHead } from "../ui/widgets.js";
+import { addButton, badge, button, empty, loaded, muted, pageHead } from "../ui/widgets.js";
 
 /** @typedef {Api.Routes["GET /v1/quotas"]["response"]["quotas"][number]} Quota */
 
@@ -18,7 +19,7 @@ const ENTITY_TYPES = [["user", "User"], ["clientId", "Client id"], ["user client
 const LIMITS = [
     { name: "producer_byte_rate", title: "Produce", unit: "Bytes per second and broker", format: byteRate },
     { name: "consumer_byte_rate", title: "Consume", unit: "Bytes per second and broker", format: byteRate },
-    { name: "request_percentage", title: "Request time", unit: "Percent of one thread", format: value => `${value}%` },
+    { name: "request_percentage", title: "Request time", unit: "Percent of one thread", format: value => `${Number(value.toFixed(2))}%` },
     { name: "controller_mutation_rate", title: "Mutations", unit: "Partitions created or deleted per second", format: rate },
     { name: "connection_creation_rate", title: "Connections", unit: "New connections per second", format: rate },
 ];
@@ -73,6 +74,22 @@ function deleteQuota({ entity, values }) {
     });
 }
 
+/**
+ * @param {Quota} quota
+ * @param {(typeof LIMITS)[number]} limit
+ */
+function limitCell({ values, use }, { name, format }) {
+    if (!(name in values)) {
+        return muted(UNKNOWN);
+    }
+    const { total, busiestBroker, throttled } = use[name];
+    return [
+        h("div", null, throttled ? [badge("Throttled", "warn"), " "] : null, format(values[name])),
+        h("div", null, muted(total === null ? "Use unknown" : `${format(total)} in use`)),
+        busiestBroker !== null && busiestBroker !== total && h("div", null, muted(`${format(busiestBroker)} on the busiest broker`)),
+    ];
+}
+
 /** @param {Quota[]} quotas */
 function quotaTable(quotas) {
     return pagedTable({
@@ -83,9 +100,7 @@ function quotaTable(quotas) {
         none: noMatch() ?? empty("No quotas", "A quota limits the throughput of a user or a client id, or the connections from an address."),
         columns: [
             { title: "Entity", kind: "text", cell: quota => entityName(quota.entity) },
-            ...LIMITS.map(({ name, title, format }) => ({
-                title, kind: "number", cell: (/** @type {Quota} */ quota) => name in quota.values ? format(quota.values[name]) : muted(UNKNOWN),
-            })),
+            ...LIMITS.map(limit => ({ title: limit.title, kind: "number", cell: (/** @type {Quota} */ quota) => limitCell(quota, limit) })),
             {
                 title: "Actions", kind: "buttons",
                 cell: quota => [
@@ -100,6 +115,6 @@ function quotaTable(quotas) {
 export function quotasPage() {
     return [
         pageHead({ title: "Quotas", actions: addButton("Set quota", () => editQuota()) }),
-        h("section.card", null, toolbar(filterBox("Filter quotas")), loaded(watch("GET /v1/quotas"), ({ quotas }) => quotaTable(quotas))),
+        h("section.card", null, toolbar(filterBox("Filter quotas")), loaded(watch("GET /v1/quotas"), ({ quotas, unreachable }) => [unreachableNotice(unreachable), quotaTable(quotas)])),
     ];
 }

@@ -21,6 +21,9 @@ void metrics_of_dlq(const struct admin *admin, struct buf *out);
 void metrics_of_quorum(const struct admin *admin, struct buf *out);
 void metrics_of_dirs(const struct admin *admin, struct buf *out);
 
+/* ---- metrics_quotas.c ---- */
+void metrics_of_quotas(const struct admin *admin, struct buf *out);
+
 /* ---- metrics_backup.c ---- */
 void metrics_of_backup(const struct admin *admin, struct buf *out);
 

@@ -1,5 +1,7 @@
 /* rest_quotas.c - lists and changes client quotas; see openapi/security.json. */
+#include "broker/front/http/routes/rest_cluster.h"
 #include "broker/front/http/routes/rest_routes.h"
+#include "broker/front/operations/quota_use.h"
 #include "messages.h"
 
 #include <jansson.h>
@@ -12,7 +14,27 @@ static const struct {
     const char *member, *type;
 } entity_types[] = {{"user", "user"}, {"clientId", "client-id"}, {"ip", "ip"}};
 
-static void put_quota(struct json_out *out, const struct describe_client_quotas_response_entry *entry)
+struct listing {
+    struct rest_answer *quotas;
+    struct rest_answers uses;
+};
+
+static void put_use(struct json_out *out, const struct quota_uses *uses, const quota_entry *entry)
+{
+    json_out_object(out, "use");
+    for (int32_t i = 0; i < entry->values.count; i++) {
+        struct quota_use use = quota_use_of(uses, entry, entry->values.items[i].key);
+        json_out_key(out, entry->values.items[i].key);
+        json_out_object(out, NULL);
+        json_out_real(out, "total", use.total);
+        json_out_real(out, "busiestBroker", use.busiest);
+        json_out_real(out, "throttled", use.throttled);
+        json_out_end(out);
+    }
+    json_out_end(out);
+}
+
+static void put_quota(struct json_out *out, const struct quota_uses *uses, const quota_entry *entry)
 {
     json_out_object(out, NULL);
     json_out_object(out, "entity");
@@ -27,28 +49,49 @@ static void put_quota(struct json_out *out, const struct describe_client_quotas_
         json_out_real(out, NULL, entry->values.items[i].value);
     }
     json_out_end(out);
+    put_use(out, uses, entry);
     json_out_end(out);
 }
 
 static void reply_quotas(struct rest_call *call)
 {
-    const struct describe_client_quotas_response *response = rest_require(call, call->state);
-    if (!response || rest_fails_with(call, response->error_code, response->error_message))
-        return;
+    const struct listing *listing = call->state;
+    const struct describe_client_quotas_response *response = listing->quotas->response;
+    struct quota_uses uses = {0};
+    for (size_t i = 0; i < listing->uses.count; i++)
+        if (listing->uses.items[i]->err != ERR_MISSING)
+            quota_uses_add(&uses, listing->uses.items[i]->broker, listing->uses.items[i]->response);
+
     json_out_object(&call->out, NULL);
     json_out_array(&call->out, "quotas");
     for (int32_t i = 0; i < response->entries.count; i++)
-        put_quota(&call->out, &response->entries.items[i]);
+        put_quota(&call->out, &uses, &response->entries.items[i]);
     json_out_end(&call->out);
+    json_out_ints(&call->out, "unreachable", uses.silent.items, (int32_t)uses.silent.count);
     json_out_end(&call->out);
+
+    quota_uses_free(&uses);
     rest_reply(call, 200);
+}
+
+static void ask_for_use(struct rest_call *call)
+{
+    struct listing *listing = call->state;
+    const struct describe_client_quotas_response *response = rest_require(call, listing->quotas);
+    if (!response || rest_fails_with(call, response->error_code, response->error_message))
+        return;
+
+    if (response->entries.count > 0)
+        listing->uses = rest_ask_all(call, API_DESCRIBE_CLIENT_QUOTAS, 1, &quota_use_request);
+    rest_then(call, reply_quotas);
 }
 
 static void list_quotas(struct rest_call *call)
 {
-    call->state = rest_ask(call, REST_ANY_BROKER, API_DESCRIBE_CLIENT_QUOTAS, 1,
-                           &(struct describe_client_quotas_request){0});
-    rest_then(call, reply_quotas);
+    struct listing *listing = call->state = arena_zalloc(&call->arena, sizeof *listing);
+    listing->quotas = rest_ask(call, REST_ANY_BROKER, API_DESCRIBE_CLIENT_QUOTAS, 1,
+                               &(struct describe_client_quotas_request){0});
+    rest_then(call, ask_for_use);
 }
 
 static void reply_altered(struct rest_call *call)
