@@ -237,7 +237,7 @@ USERS = [
     http("GET /v1/users", shows="{last}"),
     Row(http("PUT /v1/users/{user}", {"password": "a-long-secret"}), http("DELETE /v1/users/{user}")),
     command("quota list", shows="{last}"),
-    Row(command("quota set", "consumer_byte_rate=1000000", "--user", "{user}"), command("quota delete", "--user", "{user}")),
+    Row(command("quota set", "consumer_byte_rate=1000000 --user {user}"), command("quota delete", "--user {user}")),
     http("GET /v1/quotas", shows="{last}"),
     http("PATCH /v1/quotas", {"entity": {"user": "{last}"}, "values": {"consumer_byte_rate": 1000000}}),
     Row(http("POST /v1/acls", {"acls": each_name("resourceName", resourceType="TOPIC", principal="User:someone", operation="READ")}),
