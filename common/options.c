@@ -214,7 +214,7 @@ const struct option broker_options[] = {
      .doc = "How long a member of a share group holds the acquisition lock on a record before the record can be redelivered. The group config share.record.lock.duration.ms overrides it."},
     {.name = "group.share.min.record.lock.duration.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "15000", .min = 1000, .max = 30000,
      .doc = "Lowest value allowed for the group config share.record.lock.duration.ms."},
-    {.name = "group.share.max.record.lock.duration.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "60000", .min = 30000, .max = 3600000,
+    {.name = "group.share.max.record.lock.duration.ms", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "3600000", .min = 30000, .max = 3600000,
      .doc = "Highest value allowed for the group config share.record.lock.duration.ms."},
     {.name = "group.share.partition.max.record.locks", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "2000", .min = 100, .max = 10000,
      .doc = "Maximum number of in-flight records per partition in a share group. The group config share.partition.max.record.locks overrides it."},

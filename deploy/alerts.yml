@@ -149,6 +149,20 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} has members and lag in {{ $labels.topic }}, but commits no progress. Run `cairn group describe -- '{{ reReplaceAll `'` `'\\''` $labels.consumergroup }}'`."
 
+      - alert: CairnShareGroupBehind
+        expr: max by (namespace, strimzi_io_cluster, group, topic) (cairn_share_lag_seconds{job="kafka"}) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A record of {{ $labels.topic }} has been due in share group {{ $labels.group }} for {{ $value }} seconds. Check its workers."
+
+      - alert: CairnDeadLetterTopicFailing
+        expr: max by (namespace, strimzi_io_cluster, group, topic, cause) (cairn_share_dead_letter_fault{job="kafka"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The dead-letter topic {{ $labels.topic }} of share group {{ $labels.group }} does not work: {{ $labels.cause }}."
+
       - alert: CairnShareGroupAtWaitingLimit
         expr: cairn_share_partitions_at_waiting_limit{job="kafka"} > 0
         for: 10m

@@ -120,18 +120,10 @@ test("skips what is gone, forged or repeated, and sends unverified records only 
     assert.deepEqual(await values(cluster, "odd", 4), ["v2", "copy", "v3"]);
 });
 
-test("does not send an original that is not committed", async (page, cluster) => {
-    await produce(cluster, "aborted", [{ value: "v0" }]);
-    await produce(cluster, "dlq.aborted", [letter("aborted", 0, "v0")]);
-    await page.route(/\/aborted\/records\/export.*read_committed/, route => route.continue({ url: `${route.request().url()}&key=none` }));
-    await enter(page, "topics/dlq.aborted");
-    assertMatches(await preview(page, "Send 1 back", "unverified"), [/^Skip: The original is not committed/]);
-});
-
 test("stops at a lost response, says what was sent, and repeats nothing", async (page, cluster) => {
     await produce(cluster, "flaky", ["v0", "v1", "v2"].map(value => ({ value })));
     await produce(cluster, "dlq.flaky", [0, 1, 2].map(offset => letter("flaky", offset)));
-    await page.route("**/flaky/records", async route => {
+    await page.route("**/dlq.flaky/send-back", async route => {
         const response = await route.fetch();
         await ((await response.json()).offset === 4 ? route.abort() : route.fulfill({ response }));
     });

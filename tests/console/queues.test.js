@@ -20,3 +20,14 @@ test("a share group shows its waiting records apart from its lag", async (page, 
     assert.deepEqual(["Lag", "Waiting"].map(title => cells[titles.indexOf(title)]), ["0", "3"]);
     assert.deepEqual(await flaws(page), []);
 });
+
+test("a share group shows why its dead-letter topic does not work", async (page, cluster) => {
+    await cluster.cairn(["produce", "work"], "a\n");
+    await cluster.cairn(["topic", "create", "dlq.work", "--config", "errors.deadletterqueue.group.enable=true"]);
+    await cluster.cairn(["config", "set", "--group", "workers", "share.auto.offset.reset=earliest", "errors.deadletterqueue.topic.name=dlq.work"]);
+    await cluster.cairn(["kafka-console-share-consumer", "--topic", "work", "--group", "workers", "--max-messages", 1]);
+    await cluster.cairn(["topic", "delete", "dlq.work"]);
+
+    await show(page, "groups/workers");
+    await see(page.getByRole("main"), /dead-letter topic does not work: it does not exist/);
+});

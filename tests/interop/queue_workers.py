@@ -1,7 +1,8 @@
 """Workers of a share group with three stock clients, for test_share_waits.py and `make bench W=queues`.
 
 Each takes SERVERS GROUP TOPIC FAIL_UNTIL_MS, and releases every record until that time. Afterwards it accepts them, except
-that it releases a value that begins with "r" at its first delivery. After each poll with records it commits, and prints:
+that it releases a value that begins with "r" at its first delivery. confluent-kafka works for 2 s on one that begins with "s".
+After each poll with records it commits, and prints:
 
     read OFFSET DELIVERY AT_MS TIMESTAMP COMMITTED    for each value that does not begin with "q"; COMMITTED is 0 or 1
     accepted TOTAL AT_MS

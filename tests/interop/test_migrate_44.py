@@ -13,7 +13,8 @@ from support.identity_provider import Key, claims, jwks
 from support.kafka_44 import CONFIGS, FILE, SUBNETS, add_subnets, carried, fill
 from support.oauth_tools import error_of, message, validator_settings
 from support.record_size import INVALID_RECORD, batch, send
-from support.share_client import ShareConsumer, dead_letters, set_group
+from support.share_client import ShareConsumer, dead_letters
+from support.share_dlq import configure_missing
 from transcript import RECORD
 
 pytestmark = [ONLY_LONG, pytest.mark.skipif(RECORD, reason="needs no referee")]
@@ -50,9 +51,7 @@ def test_a_node_is_exported_to_kafka_4_4_and_imported_again(clusters, tmp_path):
 
     # The dead-letter topic is missing, so the rejected record waits. Kafka may create the topic.
     kcat(cluster, "-P", "-t", "t", text="rejected\n")
-    set_group(cluster, "queue", share_auto_offset_reset="earliest", errors_deadletterqueue_topic_name="dlq.queue",
-              errors_deadletterqueue_copy_record_enable="true")
-    consumer = ShareConsumer(cluster, "t", group="queue")
+    consumer = configure_missing(cluster, "dlq.queue", "queue")
     consumer.reject(1)
     consumer.close()
     check(cluster, key, SUBNETS)

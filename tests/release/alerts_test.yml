@@ -356,6 +356,43 @@ tests:
             exp_annotations:
               summary: "Mirror bad is 302 seconds behind its source. Run `cairn mirror describe bad`."
 
+  - name: CairnShareGroupBehind
+    interval: 1m
+    input_series:
+      # The group's coordinator moves from a to b.
+      - series: cairn_share_lag_seconds{job="kafka", instance="a", group="bad", topic="jobs"}
+        values: 1000 1060 1120 stale
+      - series: cairn_share_lag_seconds{job="kafka", instance="b", group="bad", topic="jobs"}
+        values: _ _ _ 1180+60x10
+      - series: cairn_share_lag_seconds{job="kafka", instance="a", group="good", topic="jobs"}
+        values: 1000 1000 30+0x10
+    alert_rule_test:
+      - {alertname: CairnShareGroupBehind, eval_time: 4m, exp_alerts: []}
+      - alertname: CairnShareGroupBehind
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: bad, topic: jobs}
+            exp_annotations:
+              summary: "A record of jobs has been due in share group bad for 1360 seconds. Check its workers."
+
+  - name: CairnDeadLetterTopicFailing
+    interval: 1m
+    input_series:
+      - series: cairn_share_dead_letter_fault{job="kafka", instance="a", group="bad", topic="dlq.bad", cause="it does not exist"}
+        values: 1+0x10
+      - series: cairn_share_dead_letter_fault{job="kafka", instance="b", group="bad", topic="dlq.bad", cause="it does not exist"}
+        values: 1+0x10
+      - series: cairn_share_dead_letter_fault{job="kafka", instance="good"}
+        values: 0+0x10
+    alert_rule_test:
+      - {alertname: CairnDeadLetterTopicFailing, eval_time: 4m, exp_alerts: []}
+      - alertname: CairnDeadLetterTopicFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: bad, topic: dlq.bad, cause: it does not exist}
+            exp_annotations:
+              summary: "The dead-letter topic dlq.bad of share group bad does not work: it does not exist."
+
   - name: CairnShareGroupAtWaitingLimit
     interval: 1m
     input_series:

@@ -426,6 +426,8 @@ void plan_print(const struct plan *plan, struct buf *out)
     if (plan->takers)
         buf_printf(out, "; %d takers, lock=%d deliveries=%d%s%s", plan->takers, plan->lock_ms,
                    plan->deliveries, plan->dlq ? " dlq" : "", plan->takes_committed ? " read_committed" : "");
+    if (plan->takers && plan->member_records)
+        buf_printf(out, " member_records=%d", plan->member_records);
     if (plan_has(plan, WITH_SHARE_WAITS))
         buf_printf(out, " backoff=%d delay=%d waiting=%d", plan->waits.backoff_ms,
                    plan->waits.has_delay ? plan->waits.delay_ms : -1, plan->waits.records_max);

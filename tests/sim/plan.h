@@ -83,6 +83,7 @@ struct plan {
     bool dlq;       /* The group has a dead-letter topic, and its members reject records. */
 
     bool takes_committed; /* The share group has share.isolation.level=read_committed. */
+    int member_records;   /* Its share.member.max.records, which share_acquire() verifies; 0: it has none. */
     struct {
         int backoff_ms, backoff_ms_max; /* 0: the share group has no back-off. */
         int delay_ms, records_max;

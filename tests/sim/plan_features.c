@@ -52,6 +52,7 @@ static void add_share_groups(struct plan *plan, struct prng *prng)
     plan->lock_ms = PICK(1000, 5000);
     plan->dlq = plan_has(plan, WITH_DEAD_LETTERS);
     plan->takes_committed = PICK(0, 1, 1);
+    plan->member_records = PICK(0, 0, 7, 40);
     if (!plan_has(plan, WITH_SHARE_WAITS))
         return;
 

@@ -54,8 +54,9 @@ class ShareConsumer:
         self.topic_id = topic["topic_id"]
         self.connection = socket.create_connection((nodes[leader].host, nodes[leader].port), GUARD_S)
 
-    def _call(self, api, batches=(), **request):
-        topics = [{"topic_id": self.topic_id, "partitions": [{"partition_index": self.partition, "acknowledgement_batches": batches}]}]
+    def _call(self, api, batches=(), partitions=None, **request):
+        partitions = partitions or [{"partition_index": self.partition, "acknowledgement_batches": batches}]
+        topics = [{"topic_id": self.topic_id, "partitions": partitions}]
         request.update(group_id=self.group, member_id="A" * 22, share_session_epoch=self.epoch, topics=topics)
         self.epoch += 1
         response = Codec(api, "response", 2).decode(self._send(self.connection, api, 2, request))

@@ -16,6 +16,16 @@ def configure(cluster, dlq="dlq.g", group="g", **more):
     return ShareConsumer(cluster, "t", group=group)
 
 
+def configure_missing(cluster, dlq="dlq.g", group="g", **more):
+    """The same with a topic that does not exist, which can be set only while brokers may create it."""
+    alter = ["kafka-configs", "--alter", "--entity-type", "brokers", "--entity-default"]
+    names = ["errors.deadletterqueue.auto.create.topics.enable", "errors.deadletterqueue.topic.name.prefix"]
+    cluster.cairn(*alter, "--add-config", "%s=true,%s=" % tuple(names))
+    consumer = configure(cluster, dlq, group, **more)
+    cluster.cairn(*alter, "--delete-config", ",".join(names))
+    return consumer
+
+
 def counted(node, name, group="g"):
     return sum(int(line.split()[1]) for line in node.get("/metrics").splitlines() if line.startswith(METRIC % (name, group)))
 

@@ -89,15 +89,11 @@ void mirror_acl_key(const struct acl *acl, struct buf *key)
 }
 
 const char *const mirror_group_configs[MIRROR_GROUP_CONFIGS] = {
-    "share.auto.offset.reset",
-    "share.isolation.level",
-    "share.delivery.delay.ms",
-    "share.partition.max.waiting.records",
-    "share.retry.backoff.max.ms",
-    "share.retry.backoff.ms",
-    "share.delivery.count.limit",
-    "share.record.lock.duration.ms",
-    "errors.deadletterqueue.copy.record.enable",
+    "share.auto.offset.reset",           "share.isolation.level",
+    "share.delivery.delay.ms",           "share.partition.max.waiting.records",
+    "share.retry.backoff.max.ms",        "share.retry.backoff.ms",
+    "share.delivery.count.limit",        "share.member.max.records",
+    "share.record.lock.duration.ms",     "errors.deadletterqueue.copy.record.enable",
     "errors.deadletterqueue.topic.name",
 };
 

@@ -98,7 +98,7 @@ void mirror_acl_key(const struct acl *acl, struct buf *key);
 
 /* The configs of a share group that are copied: they decide which records it gets, when, and where the failed
  * ones go. */
-enum { MIRROR_GROUP_CONFIGS = 10 };
+enum { MIRROR_GROUP_CONFIGS = 11 };
 extern const char *const mirror_group_configs[MIRROR_GROUP_CONFIGS];
 /* The key under which RESOURCE_MIRROR has the source's last value of one. Absent: the default. */
 struct str mirror_group_config_key(struct str group, const char *name, struct arena *arena);

@@ -1,6 +1,7 @@
 /* share_waits.c - see share_waits.h. */
 #include "broker/base/metadata/share_waits.h"
 
+#include "broker/base/metadata/levels.h"
 #include "common/minmax.h"
 
 bool is_share_wait_config(struct str key)
@@ -15,13 +16,20 @@ bool group_has_waits(const struct image *image, struct str group)
            image_config(image, RESOURCE_GROUP, group, SHARE_DELAY);
 }
 
-bool image_has_share_waits(const struct image *image)
+int32_t image_level_of_queues(const struct image *image)
 {
     const struct config_set *set;
-    for (size_t at = 0; map_next(&image->configs, &at, &set);)
-        if (set->type == RESOURCE_GROUP && group_has_waits(image, str_of(set->name)))
-            return true;
-    return false;
+    int32_t level = 0;
+
+    for (size_t at = 0; map_next(&image->configs, &at, &set);) {
+        if (set->type != RESOURCE_GROUP)
+            continue;
+        if (map_get_str(&set->values, STR(SHARE_MEMBER_RECORDS)))
+            return CAIRN_JOURNAL;
+        if (group_has_waits(image, str_of(set->name)))
+            level = CAIRN_NODE_CHECKS;
+    }
+    return level;
 }
 
 int64_t group_longest_wait_ms(const struct settings *settings, struct str group)

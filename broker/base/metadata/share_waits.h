@@ -1,8 +1,8 @@
 /*
- * share_waits.h - the group configs for back-off and delayed delivery in share groups.
+ * share_waits.h - the group configs for back-off, delayed delivery and a member's limit in share groups.
  *
  * An older broker would ignore them and deliver records early. So they need CAIRN_NODE_CHECKS, and keep that
- * level from being lowered.
+ * level from being lowered. The same holds for a member's limit and CAIRN_JOURNAL.
  *
  * PURE.
  */
@@ -15,11 +15,13 @@
 #define SHARE_BACKOFF_MAX "share.retry.backoff.max.ms"
 #define SHARE_DELAY "share.delivery.delay.ms"
 #define SHARE_WAITING_MAX "share.partition.max.waiting.records"
+#define SHARE_MEMBER_RECORDS "share.member.max.records"
 
 bool is_share_wait_config(struct str key);
 
 bool group_has_waits(const struct image *image, struct str group); /* It has set a back-off or a delay. */
-bool image_has_share_waits(const struct image *image);             /* Any group has. */
+int32_t
+image_level_of_queues(const struct image *image); /* The cairn.version that these configs need, or 0. */
 
 /* From a record's timestamp to the end of its last delivery, if workers are there. 0: it has no waits. */
 int64_t group_longest_wait_ms(const struct settings *settings, struct str group);

@@ -12,6 +12,8 @@
 #include "messages.h"
 #include "storage/proof.h"
 
+#include <stdio.h>
+
 enum {
     BATCH_BYTES = 1 << 20,     /* Read or written at a time, unless one batch or record is larger. */
     UNPACKED_BYTES = 16 << 20, /* Of a source batch, unless the topic's max.message.bytes is larger. */
@@ -21,9 +23,8 @@ enum {
     BACKOFF_MS_MIN = 50,
     BACKOFF_MS_MAX = 5000,
     QUIET_MS = 30000,
+    FAILURES_UNREPORTED = 4, /* In a row. A leader election causes some. */
 };
-
-#define TOPIC_ENABLE "errors.deadletterqueue.group.enable"
 
 /* It frees itself when its job or request has ended, which may be after its leader or the node has. */
 struct dlq_write {
@@ -64,6 +65,13 @@ bool dlq_is_enabled(const struct settings *settings, struct str group)
 static void add_counts(const struct share_leader *leader, struct dlq_counts added)
 {
     dlq_count(coordinators_of(leader), leader->id.group, added);
+}
+
+static void end_failing(struct share_leader *leader)
+{
+    if (leader->dlq.is_failing)
+        add_counts(leader, (struct dlq_counts){.failing = -1});
+    leader->dlq.is_failing = false;
 }
 
 /* Its records wait until it is undeleted, which begins a leader epoch. */
@@ -141,7 +149,14 @@ static void wait_for_source(struct share_leader *leader, struct partition *sourc
 
 static void fail(struct share_leader *leader, const char *reason)
 {
-    add_counts(leader, (struct dlq_counts){.failures = 1});
+    struct dlq_counts added = {.failures = 1};
+    if (leader->dlq.failures >= FAILURES_UNREPORTED) {
+        added.failing = !leader->dlq.is_failing;
+        leader->dlq.is_failing = true;
+        snprintf(added.cause, sizeof added.cause, "writes fail: %s", reason);
+    }
+
+    add_counts(leader, added);
     warn(leader,
          "cannot write to a share group's dead-letter topic; the records stay in flight and the write is "
          "retried. Remove the cause, or delete the group's " DLQ_TOPIC_NAME " to archive them unwritten",
@@ -153,6 +168,7 @@ static void archive(struct share_leader *leader, const struct share_run *runs, s
 {
     share_archive(&leader->share, runs, count, last);
     leader->dlq.failures = leader->dlq.too_large = 0;
+    end_failing(leader);
     leader->seen_next = -1; /* The start offset may follow the log's again: wake the waiting fetches. */
     share_leader_changed(leader);
 }
@@ -198,26 +214,6 @@ static void free_write(struct dlq_write *write)
     mem_free(write);
 }
 
-/* Kafka's rules. NULL: `name` may be written to, or be created if *topic is NULL. */
-static const char *check_topic(const struct settings *settings, struct str name, const struct topic **topic)
-{
-    struct str prefix = str_of(broker_setting(settings, "errors.deadletterqueue.topic.name.prefix"));
-    *topic = image_topic(settings->image, name);
-    if (!name.data || name.size == 0)
-        return "the group has none";
-    if (name.size >= 2 && memcmp(name.data, "__", 2) == 0)
-        return "its name must not start with __";
-    if (prefix.size > 0 &&
-        (name.size < prefix.size || memcmp(name.data, prefix.data, (size_t)prefix.size) != 0))
-        return "its name does not start with errors.deadletterqueue.topic.name.prefix";
-    if (*topic)
-        return topic_setting_bool(settings, name, TOPIC_ENABLE) ? NULL
-                                                                : "it does not have " TOPIC_ENABLE "=true";
-    return broker_setting_bool(settings, "errors.deadletterqueue.auto.create.topics.enable")
-               ? NULL
-               : "it does not exist, and errors.deadletterqueue.auto.create.topics.enable is false";
-}
-
 /* NULL: the partition has no leader. */
 static const struct meta_partition *target_of(const struct share_leader *leader, const struct topic *topic)
 {
@@ -259,8 +255,8 @@ static bool produce(struct dlq_write *write)
     struct share_leader *leader = write->leader;
     struct coordinators *coordinators = coordinators_of(leader);
     struct str name = topic_name_of(coordinators->settings, leader->id.group);
-    const struct topic *topic;
-    if (check_topic(coordinators->settings, name, &topic) || !topic || !target_of(leader, topic))
+    const struct topic *topic = image_topic(coordinators->settings->image, name);
+    if (dead_letter_topic_refusal(coordinators->settings, name) || !topic || !target_of(leader, topic))
         return false;
     const struct meta_partition *target = target_of(leader, topic);
     struct produce_request_partition partition = {
@@ -420,7 +416,7 @@ static void on_name_checked(struct job *job)
         return;
     }
 
-    struct create_topics_request_config configs[] = {{STR(TOPIC_ENABLE), STR("true")},
+    struct create_topics_request_config configs[] = {{STR(DLQ_TOPIC_ENABLE), STR("true")},
                                                      {STR("message.timestamp.type"), STR("CreateTime")}};
     struct create_topics_request_topic topic = {.name = write->name,
                                                 .num_partitions = -1,
@@ -458,9 +454,10 @@ static void start(struct share_leader *leader)
 {
     const struct settings *settings = coordinators_of(leader)->settings;
     struct str name = topic_name_of(settings, leader->id.group);
-    const struct topic *topic;
-    const char *fault = check_topic(settings, name, &topic);
+    const struct topic *topic = image_topic(settings->image, name);
+    const char *fault = dead_letter_topic_refusal(settings, name);
     if (is_source_deleted(leader)) {
+        end_failing(leader);
         retry(leader);
     } else if (str_empty(name)) {
         struct share_run *runs = mem_alloc(RUNS_MAX * sizeof *runs);
@@ -494,6 +491,7 @@ static void on_start(struct timer *timer)
 
 void dlq_stop(struct share_leader *leader)
 {
+    end_failing(leader);
     list_unlink(&leader->dlq.queued);
     list_unlink(&leader->dlq.source.link);
     timer_cancel(coordinators_of(leader)->timers, &leader->dlq.backoff);

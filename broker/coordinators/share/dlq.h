@@ -12,9 +12,9 @@
  * delivery is at least once. Kafka archives a record that it cannot write; here the write is retried, and the
  * record counts as in flight meanwhile.
  *
- * ACCESS. The broker writes as its own principal, so the rules of check_topic() are all that keeps whoever
- * may configure a group from writing to any topic. They are checked directly before each Produce request,
- * which names the topic by its id.
+ * ACCESS. The broker writes as its own principal, so the rules of dead_letter_topic_refusal() are all that
+ * keeps whoever may configure a group from writing to any topic. They are checked directly before each
+ * Produce request, which names the topic by its id.
  *
  * MEMORY. A broker has at most DLQ_WRITES_MAX writes under way, each of one batch. Its data loops
  * divide them, and each has at least one.
@@ -27,7 +27,7 @@
 
 #include "broker/coordinators/share/dlq_counts.h"
 
-enum { SHARE_VERSION_DLQ = 2, DLQ_WRITES_MAX = 8 };
+enum { DLQ_WRITES_MAX = 8 };
 
 struct share_leader;
 struct share_leaders;
@@ -39,6 +39,7 @@ struct dlq {                 /* Of one share partition. */
     struct partition_watch source; /* Ends the backoff when the originals may have become readable. */
     int32_t failures;              /* In a row. */
     int32_t too_large;             /* How many of them were for the size of the batch. */
+    bool is_failing;               /* It is counted in dlq_counts.failing. */
 };
 
 struct dlq_writer { /* Of an event loop. */

@@ -16,7 +16,8 @@ struct dlq_counts *dlq_counts_of(struct coordinators *coordinators, struct str g
 
     struct str other;
     for (size_t at = 0; map_next_key(&coordinators->dlq_counts, &at, &other, &counts);)
-        if (str_empty(str_of(group_setting(coordinators->settings, other, DLQ_TOPIC_NAME))))
+        if (!counts->failing &&
+            str_empty(str_of(group_setting(coordinators->settings, other, DLQ_TOPIC_NAME))))
             mem_free(map_remove_str(&coordinators->dlq_counts, other));
 
     counts = mem_zalloc(sizeof *counts);
@@ -32,6 +33,9 @@ static void on_report(struct job *job)
         counts->records += report->added.records;
         counts->requests += report->added.requests;
         counts->failures += report->added.failures;
+        counts->failing += report->added.failing;
+        if (report->added.cause[0])
+            memcpy(counts->cause, report->added.cause, sizeof counts->cause);
     }
 
     mem_free(report->group);
@@ -45,4 +49,15 @@ void dlq_count(struct coordinators *coordinators, struct str group, struct dlq_c
     *report = (struct count_report){
         {.done = on_report}, loop->loops->control.coordinators, mem_copy_str(group), added};
     loop_run(loop, CONTROL_LOOP, &report->job);
+}
+
+const char *dlq_fault(const struct coordinators *control, struct str group)
+{
+    struct str name = str_of(image_config(control->settings->image, RESOURCE_GROUP, group, DLQ_TOPIC_NAME));
+    const struct dlq_counts *counts = map_get_str(&control->dlq_counts, group);
+    if (str_empty(name))
+        return NULL;
+
+    const char *fault = dead_letter_topic_fault(control->settings, name);
+    return !fault && counts && counts->failing > 0 ? counts->cause : fault;
 }

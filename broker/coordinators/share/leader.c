@@ -1,6 +1,7 @@
 /* leader.c - see leader.h. */
 #include "broker/coordinators/share/leader.h"
 
+#include "broker/base/metadata/share_waits.h"
 #include "broker/coordinators/share/retention_questions.h"
 #include "broker/coordinators/share/start_offset.h"
 #include "broker/core/replica/ownership.h"
@@ -39,6 +40,22 @@ static void wake(struct share_leader *leader)
     list_each_safe(&leader->watches, link) {
         struct share_watch *watch = (struct share_watch *)(void *)link;
         watch->moved(watch);
+    }
+}
+
+/* Tells the members that hold fewer records than before. */
+static void recount_held(struct share_leader *leader)
+{
+    list_each_safe(&leader->watches, link) {
+        struct share_watch *watch = (struct share_watch *)(void *)link;
+        if (watch->held == 0)
+            continue;
+
+        int32_t held = leader->phase == LEADER_ACTIVE ? share_held(&leader->share, watch->member) : 0;
+        if (held < watch->held) {
+            watch->held = held;
+            watch->freed(watch);
+        }
     }
 }
 
@@ -89,6 +106,7 @@ static void fail(struct share_leader *leader, int16_t error)
     leader->error = error;
     timer_set(timers_of(leader), &leader->timer, now_ms(leader) + FAILED_MS);
     answer_waits(&leader->waits, error);
+    recount_held(leader);
     wake(leader);
 }
 
@@ -184,6 +202,7 @@ void share_leader_changed(struct share_leader *leader)
     if (leader->share.untold && !leader->post)
         tell(leader);
     dlq_resume(leader);
+    recount_held(leader);
     int64_t next = share_next(&leader->share);
     if (next >= 0 && next != leader->seen_next)
         wake(leader);
@@ -380,6 +399,7 @@ static void set_limits(struct share_leader *leader)
     leader->share.limits = (struct share_limits){
         .in_flight = (int32_t)group_setting_int(settings, group, "share.partition.max.record.locks"),
         .deliveries = (int32_t)group_setting_int(settings, group, "share.delivery.count.limit"),
+        .member_records = (int32_t)group_setting_int(settings, group, SHARE_MEMBER_RECORDS),
         .lock_ms = group_setting_int(settings, group, "share.record.lock.duration.ms"),
         .dlq = dlq_is_enabled(settings, group),
         .waits = leader_waits_rules(settings, group)};

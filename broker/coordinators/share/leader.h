@@ -37,6 +37,11 @@ struct share_leaders {
 struct share_watch {
     struct list link; /* First. */
     void (*moved)(struct share_watch *watch);
+
+    /* For share.member.max.records. The watcher raises `held`; the leader lowers it, and calls `freed`. */
+    const char *member;
+    _Atomic int32_t held;
+    void (*freed)(struct share_watch *watch);
 };
 
 /* Waits until what has changed so far is safe. KE_NETWORK_EXCEPTION: nobody can say whether it is. */

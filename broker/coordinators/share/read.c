@@ -21,6 +21,8 @@ static void free_sight(struct sight *sight)
     vec_free(&sight->producers);
     vec_free(&sight->early);
     vec_free(&sight->delayed);
+    vec_free(&sight->sparse);
+    vec_free(&sight->holes);
 }
 
 static bool is_too_far(const struct share *share, const struct record_batch *batch, struct unwanted *unwanted)
@@ -69,6 +71,8 @@ static enum err look(const struct share *share, const struct read_result *read, 
         if (!any_shown) /* Batches without records take none of the member's reach, or each would cost a read.
                          */
             reach = last + 1 > reach ? last + 1 : reach;
+        if (share->limits.member_records > 0 && !hidden && batch.count <= last - batch.base_offset)
+            vec_push(&sight->sparse, sight->found.count);
         vec_push(&sight->found, ((struct share_found){batch.base_offset, last, hidden}));
         vec_push(&sight->ends, (int32_t)(at + batch.size));
         vec_push(&sight->producers, batch.attributes & BATCH_TRANSACTIONAL ? batch.producer_id : -1);
@@ -175,6 +179,8 @@ static int16_t survey(struct share_leader *leader, const struct share_want *want
     }
     if (!error && reads_committed(leader) && hide_aborted(partition, want->from, sight))
         return KE_KAFKA_STORAGE_ERROR;
+    if (!error)
+        holes_find(&read->slice, looks, sight);
     if (!error && sight->early.count > 0)
         return find_delayed(leader, want->from, read, looks, sight);
     return error;
@@ -210,6 +216,8 @@ static bool take_some(struct share_leader *leader, const struct share_take *take
     taken->error = any ? survey(leader, want, &read, take->looks, &sight) : read.error;
     want->delayed = sight.delayed.items;
     want->delayed_count = sight.delayed.count;
+    want->holes = sight.holes.items;
+    want->hole_count = sight.holes.count;
     if (any && !taken->error)
         taken->count =
             share_acquire(&leader->share, want, sight.found.items, sight.found.count, &taken->records);
@@ -242,6 +250,14 @@ void share_leader_take(struct share_leader *leader, const struct share_take *tak
                               .strict = take->strict,
                               .batch_size = take->batch_size,
                               .now_ms = env_now(leader->leaders->coordinators->env)};
+    if (leader->share.limits.member_records > 0) {
+        int32_t room = leader->share.limits.member_records - share_held(&leader->share, take->member);
+        if (room <= 0)
+            return;
+        want.max_records = room < want.max_records ? room : want.max_records;
+        want.strict = true;
+    }
+
     /* Where all was hidden or gone, what comes behind it may be for him. */
     for (int64_t before = -1; taken->count == 0 && !taken->error; before = want.from) {
         want.from = share_next(&leader->share);

@@ -346,6 +346,8 @@ int32_t share_acquire(struct share *share, const struct share_want *want, const 
                       size_t count, share_batches *got)
 {
     int64_t end = look(share, want, found, count), taken = 0;
+    for (size_t i = 0; i < want->hole_count; i++)
+        archive(share, want->holes[i].first, want->holes[i].last);
     if (want->delayed_count > 0)
         share_delay(share, want);
     for (size_t i = cut(share, want->from); i < share->runs.count && taken < want->max_records; i++) {
@@ -371,7 +373,18 @@ int32_t share_acquire(struct share *share, const struct share_want *want, const 
             break;
     }
     share_settle(share);
+    if (taken > 0 && share->limits.member_records > 0)
+        verify(share_held(share, want->member) <= share->limits.member_records);
     return (int32_t)taken;
+}
+
+int32_t share_held(const struct share *share, const char *member)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < share->runs.count; i++)
+        if (!strcmp(share->runs.items[i].member, member))
+            count += share_length(&share->runs.items[i].batch);
+    return count < INT32_MAX ? (int32_t)count : INT32_MAX;
 }
 
 /* ---- taking back ---- */

@@ -60,8 +60,9 @@ struct share_run {
 };
 
 struct share_limits {
-    int32_t in_flight;  /* Records between start and end; the last batch may go beyond it. */
-    int32_t deliveries; /* Of one record. */
+    int32_t in_flight;      /* Records between start and end; the last batch may go beyond it. */
+    int32_t deliveries;     /* Of one record. */
+    int32_t member_records; /* That one member may hold; 0: any number. */
     int64_t lock_ms;
     bool dlq;                /* The group has a dead-letter topic. */
     struct wait_rules waits; /* With either kind of wait, `in_flight` counts only unfinished runs. */
@@ -108,10 +109,14 @@ struct share_want {
     int64_t now_ms;
     const struct share_delayed *delayed; /* All that there are in what was found, in order. */
     size_t delayed_count;
+    const struct share_found
+        *holes; /* Offsets within those batches that have no record, as far as is known. */
+    size_t hole_count;
 };
-/* Appends what the member gets to `got`. Yields the number of records. */
+/* Appends what the member gets to `got`. Yields the number of records. `want` respects member_records. */
 int32_t share_acquire(struct share *share, const struct share_want *want, const struct share_found *found,
                       size_t count, share_batches *got);
+int32_t share_held(const struct share *share, const char *member); /* The records that it has acquired. */
 
 struct share_ack {
     int64_t first, last;

@@ -1,4 +1,5 @@
-/* sight.h - the batches that one read for a share group has found: read.c, and delays.c for their due times.
+/* sight.h - the batches that one read for a share group has found: read.c, delays.c for their due times,
+ * and holes.c for their missing offsets.
  */
 #ifndef BROKER_SHARE_SIGHT_H
 #define BROKER_SHARE_SIGHT_H
@@ -18,6 +19,8 @@ struct sight { /* What was read, batch by batch. */
     VEC(int64_t) producers; /* Whose transactions they belong to; -1: to none. */
     VEC(struct early_batch) early;
     share_delays delayed;
+    VEC(size_t) sparse; /* Batches from which compaction has removed records, if members have a limit. */
+    VEC(struct share_found) holes;
 };
 
 /* The latest timestamp that is due by the share's clock; INT64_MAX without a delay. */
@@ -29,5 +32,8 @@ int64_t delays_timestamp_max(const struct share *share);
  */
 NODISCARD enum err delays_find(struct share_leader *leader, int64_t from, int32_t *looks,
                                struct sight *sight);
+
+/* Fills sight->holes from sight->sparse. Without looks left it shortens sight->found, but not to nothing. */
+void holes_find(const struct plog_slice *slice, int32_t *looks, struct sight *sight);
 
 #endif

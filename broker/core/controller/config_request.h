@@ -24,4 +24,10 @@ config_request_from_legacy(const struct alter_configs_request *legacy, struct ar
 void config_response_to_legacy(const struct incremental_alter_configs_response *response, struct arena *arena,
                                struct alter_configs_response *legacy);
 
+/* In configs.c: controller_change_configs() for a mirror, whose groups may name any dead-letter topic. */
+struct controller;
+void controller_copy_configs(struct controller *controller,
+                             const struct incremental_alter_configs_request *request, struct arena *arena,
+                             struct incremental_alter_configs_response *response);
+
 #endif

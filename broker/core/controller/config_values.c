@@ -141,6 +141,13 @@ static int16_t check_group_config(const struct config *config, struct str key, s
     return KE_NONE;
 }
 
+static int32_t level_of_group_config(struct str key)
+{
+    if (str_is(key, SHARE_MEMBER_RECORDS))
+        return CAIRN_JOURNAL;
+    return is_share_wait_config(key) ? CAIRN_NODE_CHECKS : 0;
+}
+
 static bool has_upper_case(struct str text)
 {
     for (int32_t i = 0; i < text.size; i++)
@@ -291,9 +298,10 @@ int16_t config_value_check(const struct controller *controller, int32_t type, st
         buf_printf(why, "%.*s: the value must not contain a NUL character", STR_ARG(key));
         return KE_INVALID_CONFIG;
     }
-    if (type == RESOURCE_GROUP && is_share_wait_config(key) && !image_checks_nodes(controller->image)) {
+    if (type == RESOURCE_GROUP &&
+        image_feature(controller->image, CAIRN_FEATURE) < level_of_group_config(key)) {
         buf_printf(why, "%.*s needs " CAIRN_FEATURE " %d. Upgrade all nodes first.", STR_ARG(key),
-                   CAIRN_NODE_CHECKS);
+                   level_of_group_config(key));
         return KE_INVALID_CONFIG;
     }
     switch (type) {

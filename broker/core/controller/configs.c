@@ -6,6 +6,7 @@
  */
 #include "broker/base/config/dynamic_review.h"
 #include "broker/base/metadata/copy_lag.h"
+#include "broker/base/metadata/dead_letters.h"
 #include "broker/core/controller/config_lists.h"
 #include "broker/core/controller/config_request.h"
 #include "broker/core/controller/controller.h"
@@ -128,6 +129,7 @@ struct alteration {
     struct str name;
     struct config_edit *changes;
     int32_t count;
+    bool is_copied; /* By a mirror. */
 };
 
 static int16_t check_operations(const struct alteration *asked, struct buf *why)
@@ -399,6 +401,27 @@ static int16_t check_group_sessions(const struct controller *controller, const s
     return KE_NONE;
 }
 
+/* A mirror copies the name in any case: without it, the promoted group would drop its rejected records. */
+static int16_t check_dead_letters(const struct controller *controller, const struct alteration *asked,
+                                  struct buf *why)
+{
+    struct str name =
+        own_after(controller, RESOURCE_GROUP, asked->name, DLQ_TOPIC_NAME, asked->changes, asked->count);
+    const char *before = image_config(controller->image, RESOURCE_GROUP, asked->name, DLQ_TOPIC_NAME);
+    if (asked->is_copied || str_empty(name) || (before && str_is(name, before)))
+        return KE_NONE;
+
+    const char *fault = dead_letter_topic_fault(&controller->settings, name);
+    fault = fault ? fault : dead_letter_topic_refusal(&controller->settings, name);
+    if (!fault)
+        return KE_NONE;
+
+    buf_printf(why, DLQ_TOPIC_NAME ": %.*s cannot take dead letters: %s", STR_ARG(name), fault);
+    if (!image_broker(controller->image, controller->settings.node_id))
+        buf_printf(why, ". The controller knows only dynamic broker configs, and those in its own file.");
+    return KE_INVALID_CONFIG;
+}
+
 static struct next_topic altered_topic(const struct controller *controller, const struct alteration *asked)
 {
     struct next_topic next = next_topic_of(controller, TOPIC_ALTER_CONFIGS, asked->name);
@@ -422,6 +445,8 @@ static int16_t check_other(const struct controller *controller, const struct alt
         error = check_values(controller, asked, why);
     if (!error && asked->type == RESOURCE_GROUP)
         error = check_group_sessions(controller, asked, why);
+    if (!error && asked->type == RESOURCE_GROUP)
+        error = check_dead_letters(controller, asked, why);
     if (!error && asked->type == RESOURCE_TOPIC) {
         struct next_topic next = altered_topic(controller, asked);
         struct str message = STR("");
@@ -494,14 +519,18 @@ static const struct policy *owner_of(const struct controller *controller, const 
     return NULL;
 }
 
+enum alter_mode { ALTER_INCREMENTAL, ALTER_REPLACE, ALTER_COPY };
+
 /* Nothing of a resource changes unless everything that is asked of it is right. */
 static void alter(struct controller *controller, const struct incremental_alter_configs_request *request,
-                  bool replace, struct arena *arena, struct incremental_alter_configs_response *response)
+                  enum alter_mode mode, struct arena *arena,
+                  struct incremental_alter_configs_response *response)
 {
     /* Bounds the work for a client without the right. Kafka validates two: the broker asked, and the
      * defaults. */
     enum { VALIDATED_UNAUTHORIZED_MAX = 2 };
     int32_t brokers = 0;
+    bool replace = mode == ALTER_REPLACE;
     config_request_check(request, arena, response);
     for (int32_t r = 0; r < request->resources.count; r++) {
         struct incremental_alter_configs_response_response *result = &response->responses.items[r];
@@ -509,6 +538,7 @@ static void alter(struct controller *controller, const struct incremental_alter_
         if (result->error_code)
             continue;
         struct alteration asked = alteration_of(controller, &request->resources.items[r], replace, arena);
+        asked.is_copied = mode == ALTER_COPY;
         bool broker = asked.type == RESOURCE_BROKER;
         if (broker && ++brokers > VALIDATED_UNAUTHORIZED_MAX)
             result->error_code = check_right(controller, asked.type, asked.name, &why);
@@ -537,7 +567,14 @@ void controller_change_configs(struct controller *controller,
                                const struct incremental_alter_configs_request *request, struct arena *arena,
                                struct incremental_alter_configs_response *response)
 {
-    alter(controller, request, false, arena, response);
+    alter(controller, request, ALTER_INCREMENTAL, arena, response);
+}
+
+void controller_copy_configs(struct controller *controller,
+                             const struct incremental_alter_configs_request *request, struct arena *arena,
+                             struct incremental_alter_configs_response *response)
+{
+    alter(controller, request, ALTER_COPY, arena, response);
 }
 
 void controller_alter_configs(struct controller *controller, const struct alter_configs_request *request,
@@ -545,6 +582,6 @@ void controller_alter_configs(struct controller *controller, const struct alter_
 {
     struct incremental_alter_configs_request changes = config_request_from_legacy(request, arena);
     struct incremental_alter_configs_response results = {0};
-    alter(controller, &changes, true, arena, &results);
+    alter(controller, &changes, ALTER_REPLACE, arena, &results);
     config_response_to_legacy(&results, arena, response);
 }

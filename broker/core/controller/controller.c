@@ -121,12 +121,6 @@ void controller_set_config(struct controller *controller, int32_t type, struct s
     if (owned && option_is_inert(&owned->option) && value.size >= 0) /* Each broker logs its own. */
         log_event(controller->logger, LOG_INFO, "config", "config is accepted but has no effect in Cairn",
                   "setting=%.*s of=\"%.*s\"", STR_ARG(key), STR_ARG(name));
-    if (type == RESOURCE_GROUP && str_is(key, "errors.deadletterqueue.topic.name") && value.size > 0 &&
-        image_feature(controller->image, "share.version") < 2)
-        log_event(
-            controller->logger, LOG_WARN, "config",
-            "a dead-letter topic has no effect yet; run kafka-features upgrade --feature share.version=2",
-            "group=\"%.*s\"", STR_ARG(name));
     struct meta_record record = {.type = META_CONFIG};
     record.config.type = type;
     record.config.name = name;

@@ -173,8 +173,9 @@ static int32_t metadata_then(const struct controller *controller,
 static int32_t level_in_use(const struct image *image)
 {
     bool has_safeguards = image_feature(image, CAIRN_FEATURE) >= CAIRN_SAFEGUARDS;
-    if (image_has_share_waits(image))
-        return CAIRN_NODE_CHECKS;
+    int32_t queues_level = image_level_of_queues(image);
+    if (queues_level > 0)
+        return queues_level;
     if (image_has_balancer_marks(image))
         return CAIRN_BALANCER;
     int32_t level = image_level_of_resources(image);

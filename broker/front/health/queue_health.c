@@ -1,18 +1,41 @@
-/* queue_health.c - metrics and findings about records that wait in the share-partitions led here. */
+/* queue_health.c - metrics and findings about share groups' waiting records and dead letters. */
 #include "broker/front/health/node_health.h"
 
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/share_waits.h"
 #include "broker/base/telemetry/exposition.h"
+#include "broker/coordinators/share/dlq_counts.h"
 #include "broker/coordinators/share/wait_reports.h"
 
-enum { LISTED_MAX = 10 }; /* Findings of each kind that name a partition. */
+enum { LISTED_MAX = 10 };  /* Findings of each kind that name a partition. */
+enum { FAULTS_MAX = 100 }; /* Groups whose dead-letter topic is reported. */
 
 static const struct wait_reports *reports_of(const struct health *health)
 {
     static const struct wait_reports none;
     return health->coordinators && health->coordinators->wait_reports ? health->coordinators->wait_reports
                                                                       : &none;
+}
+
+struct dead_letter_fault {
+    struct str group;
+    const char *topic, *cause;
+};
+
+/* Steps through the groups whose dead-letter topic does not work. `at` begins at 0. */
+static bool next_fault(const struct health *health, size_t *at, struct dead_letter_fault *fault)
+{
+    const struct config_set *set;
+    while (health->coordinators && map_next(&health->view->image->configs, at, &set)) {
+        const char *cause =
+            set->type == RESOURCE_GROUP ? dlq_fault(health->coordinators, str_of(set->name)) : NULL;
+        if (cause) {
+            *fault = (struct dead_letter_fault){str_of(set->name),
+                                                map_get_str(&set->values, STR(DLQ_TOPIC_NAME)), cause};
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- findings ---- */
@@ -81,12 +104,28 @@ static void find_losses(const struct finder *finder)
     add_more(finder, count, "that have lost waiting records");
 }
 
+static void find_faults(const struct finder *finder)
+{
+    struct dead_letter_fault fault;
+    size_t at = 0;
+
+    for (int count = 0; count < FAULTS_MAX && next_fault(finder->health, &at, &fault); count++)
+        node_health_add_finding(
+            finder->arena, finder->response,
+            arena_printf(finder->arena, "the dead-letter topic %s of share group %.*s does not work: %s",
+                         fault.topic, STR_ARG(fault.group), fault.cause),
+            STR("Records that cannot be written stay in flight, until the group gets no more from their "
+                "partition."),
+            STR("remove the cause, or unset the group's " DLQ_TOPIC_NAME " to drop those records"));
+}
+
 void queue_health_describe(const struct health *health, struct arena *arena,
                            struct describe_node_response *response)
 {
     const struct finder finder = {health, arena, response};
     find_limits(&finder);
     find_losses(&finder);
+    find_faults(&finder);
 }
 
 /* ---- metrics ---- */
@@ -173,12 +212,33 @@ static void put_queues(const struct queues *queues, int64_t wall_ms, struct buf 
     buf_free(&labels);
 }
 
+static void put_faults(const struct health *health, struct buf *out)
+{
+    static const char name[] = "cairn_share_dead_letter_fault";
+    struct dead_letter_fault fault;
+    struct buf labels = {0};
+    size_t at = 0;
+
+    metric_begin(out, name, "gauge", "1 while a share group's dead-letter topic does not work");
+    for (int count = 0; count < FAULTS_MAX && next_fault(health, &at, &fault); count++) {
+        labels.size = 0;
+        label_put(&labels, "group", fault.group);
+        label_put(&labels, "topic", str_of(fault.topic));
+        label_put(&labels, "cause", str_of(fault.cause));
+        metric_put(out, name, &labels, 1);
+    }
+    if (labels.size == 0)
+        metric_put(out, name, &labels, 0);
+    buf_free(&labels);
+}
+
 void queue_health_put_metrics(const struct health *health, struct buf *out)
 {
     struct queues queues = {0};
     sum_up(health, &queues);
 
     put_queues(&queues, env_wall(health->runtime->env), out);
+    put_faults(health, out);
     metric_gauge(out, "cairn_share_partitions_at_waiting_limit",
                  "Share-partitions that take in no new records because of " SHARE_WAITING_MAX,
                  queues.at_limit);

@@ -1,32 +1,46 @@
 /* survey.c - see survey.h. */
 #include "broker/front/http/survey.h"
 
-enum { CALL_MS = 2000, FRESH_MS = 1000, PARTITIONS_AT_ONCE = 1000 };
+#include "broker/base/metadata/share_waits.h"
+#include "broker/front/http/rest.h"
+
+enum { CALL_MS = 2000, FRESH_MS = 1000, PARTITIONS_AT_ONCE = 1000, AGES_AT_ONCE = 32, AGES_MS = 1000 };
 
 struct question {
     struct survey *survey;
     int32_t broker;
     int16_t key;
-    const struct offset_batch *batch; /* Only ListOffsets has one. */
+    const struct offset_batch *batch;      /* Only ListOffsets has one. */
+    struct described_partition *partition; /* SearchRecords has this one, and the group's delay. */
+    int64_t delay_ms;
 };
 
 static void go_on(struct survey *survey);
 static void on_reply(void *context, enum err err, void *response, struct arena *arena);
 
-static void ask(struct survey *survey, int32_t broker, struct groups_request request,
-                const struct offset_batch *batch)
+/* A share group's offsets wait for other brokers, so they have a connection of their own. */
+static void send_question(struct question asked, struct groups_request request)
 {
-    struct peer *peer = map_get_int(&survey->peers, broker);
+    struct survey *survey = asked.survey;
+    int64_t key = 2 * (int64_t)asked.broker + (request.key == API_DESCRIBE_SHARE_GROUP_OFFSETS);
+    struct peer *peer = map_get_int(&survey->peers, key);
     struct question *question = mem_alloc(sizeof *question);
-    *question = (struct question){survey, broker, request.key, batch};
+    *question = asked;
+    question->key = request.key;
     survey->open++; /* Before the broker is found to have moved, which fails what it was asked there. */
     if (!peer) {
         peer = mem_zalloc(sizeof *peer);
         node_peer_init(survey->node_peers, peer, REMOTE_BROKER, "cairn-admin");
-        map_put_int(&survey->peers, broker, peer);
+        map_put_int(&survey->peers, key, peer);
     }
-    peer_to_broker(survey->node_peers, peer, broker);
+    peer_to_broker(survey->node_peers, peer, asked.broker);
     peer_call(peer, &(struct call){on_reply, question, request.key, request.version, CALL_MS}, request.body);
+}
+
+static void ask(struct survey *survey, int32_t broker, struct groups_request request,
+                const struct offset_batch *batch)
+{
+    send_question((struct question){.survey = survey, .broker = broker, .batch = batch}, request);
 }
 
 static void ask_ends(struct survey *survey)
@@ -46,6 +60,43 @@ static void ask_ends(struct survey *survey)
     for (struct offset_batch *batch = offsets_plan(&survey->ends, &survey->memory); batch;
          batch = batch->next)
         ask(survey, batch->leader, (struct groups_request){API_LIST_OFFSETS, 6, &batch->request}, batch);
+}
+
+/* ---- the ages of share groups' records ---- */
+
+static void ask_age(struct survey *survey, struct str group, struct described_partition *partition)
+{
+    const struct settings *settings = &survey->view->settings;
+    const struct topic *topic = image_topic(settings->image, partition->id.topic);
+    const struct meta_partition *known = topic_partition(topic, partition->id.index);
+    const struct image_broker *leader = known ? map_get_int(&settings->image->brokers, known->leader) : NULL;
+    if (partition->lag == 0)
+        partition->age_ms = 0;
+    if (partition->lag <= 0 || partition->end < 0 || !leader || !rest_is_supported_by(&leader->info))
+        return;
+
+    struct search_records_request *request = group_age_request(partition, topic->id, &survey->memory);
+    request->isolation_level =
+        strcmp(group_setting(settings, group, "share.isolation.level"), "read_committed") == 0;
+    send_question((struct question){.survey = survey,
+                                    .broker = known->leader,
+                                    .partition = partition,
+                                    .delay_ms = max_of(group_setting_int(settings, group, SHARE_DELAY), 0)},
+                  (struct groups_request){API_SEARCH_RECORDS, 0, request});
+}
+
+/* A few at a time, since a broker limits the searches of all its clients together. */
+static void ask_ages(struct survey *survey)
+{
+    while (survey->ages.group < survey->groups.count && survey->open < AGES_AT_ONCE) {
+        struct described_group *group = &survey->groups.items[survey->ages.group];
+        if (group->type == GROUP_TYPE_SHARE && survey->ages.partition < group->partitions.count) {
+            ask_age(survey, group->id, &group->partitions.items[survey->ages.partition++]);
+        } else {
+            survey->ages.group++;
+            survey->ages.partition = 0;
+        }
+    }
 }
 
 /* ---- groups ---- */
@@ -70,8 +121,7 @@ static void ask_about(struct survey *survey, size_t first, enum group_type type)
 
         if (count == GROUPS_AT_ONCE || (count && i + 1 == survey->groups.count)) {
             ask(survey, group->coordinator, groups_describe_request(type, ids, count, &arena), NULL);
-            if (type != GROUP_TYPE_SHARE || survey->everywhere)
-                ask(survey, group->coordinator, groups_offsets_request(type, ids, count, &arena), NULL);
+            ask(survey, group->coordinator, groups_offsets_request(type, ids, count, &arena), NULL);
             count = 0;
         }
     }
@@ -93,7 +143,6 @@ static void take_listing(struct survey *survey, int32_t broker, const struct lis
         map_put_str(&survey->by_id, group.id, (void *)survey->groups.count);
     }
 
-    /* Share groups come last: their offsets wait for other brokers, which delays all later responses. */
     ask_about(survey, first, GROUP_TYPE_CLASSIC);
     ask_about(survey, first, GROUP_TYPE_CONSUMER);
     ask_about(survey, first, GROUP_TYPE_STREAMS);
@@ -114,6 +163,8 @@ static void take(const struct question *question, const void *response)
         take_listing(survey, question->broker, response);
     else if (question->batch)
         offsets_take(question->batch, response);
+    else if (question->partition)
+        group_take_age(question->partition, response, env_wall(survey->runtime->env) - question->delay_ms);
     else
         groups_take(&reader, question->key, response);
 }
@@ -150,6 +201,7 @@ static void start(struct survey *survey)
     forget(survey);
     survey->running = true;
     survey->asked_ends = false;
+    memset(&survey->ages, 0, sizeof survey->ages);
     for (size_t at = 0; map_next(&survey->view->image->brokers, &at, &broker);)
         if (!broker->info.fenced && (survey->everywhere || broker->info.id == survey->runtime->id))
             ask(survey, broker->info.id, (struct groups_request){API_LIST_GROUPS, 5, &request}, NULL);
@@ -166,8 +218,17 @@ static void go_on(struct survey *survey)
         if (survey->open)
             return;
     }
-    for (size_t i = 0; i < survey->groups.count; i++)
-        group_take_ends(&survey->groups.items[i], survey->ends.items, survey->ends.count);
+
+    if (!survey->ages.deadline_ms) {
+        survey->ages.deadline_ms = env_now(survey->runtime->env) + AGES_MS;
+        for (size_t i = 0; i < survey->groups.count; i++)
+            group_take_ends(&survey->groups.items[i], survey->ends.items, survey->ends.count);
+    }
+    if (!survey->everywhere && env_now(survey->runtime->env) < survey->ages.deadline_ms)
+        ask_ages(survey);
+    if (survey->open)
+        return;
+
     survey->running = false;
     survey->done_ms = env_now(survey->runtime->env);
     list_each_safe(&survey->waits, link) {

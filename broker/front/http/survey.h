@@ -5,8 +5,9 @@
  * brokers, itself among them, what any client could ask: who is there, what they have committed, and, of the
  * leaders, where those partitions end. Who does not answer in time is left out.
  *
- * Members are only counted, so a group has the partitions in which it has committed. A share group has its
- * assigned partitions too, but none in the survey of one broker: the metrics are those of committed offsets.
+ * Members are only counted, so a group has the partitions in which it has committed. In the survey of all
+ * brokers a share group has its assigned partitions too. That of one broker, which is for the metrics, reads
+ * the age of each share-partition's first due record instead.
  *
  * A survey is shared by all who ask while it is under way, and for a moment after it.
  */
@@ -30,10 +31,14 @@ struct survey {
     VEC(struct described_group) groups;
     struct map by_id; /* Id -> number in groups, plus one. */
     struct offset_query ends;
-    struct map peers; /* Broker id -> struct peer: connections apart from those that do the work. */
+    struct map peers; /* Two for each broker: connections apart from those that do the work. */
     struct list waits;
     int open; /* Questions without an answer. */
     bool running, asked_ends;
+    struct {
+        size_t group, partition; /* The next one to ask for. */
+        int64_t deadline_ms;     /* 0: none has been asked for. */
+    } ages;
     int64_t done_ms; /* When it was last complete. */
 };
 

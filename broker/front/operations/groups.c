@@ -157,6 +157,38 @@ void group_set_end(const struct described_group *group, struct described_partiti
         partition->lag = end > partition->committed ? end - partition->committed : 0;
 }
 
+struct search_records_request *group_age_request(const struct described_partition *partition,
+                                                 struct uuid topic_id, struct arena *arena)
+{
+    enum { SEARCH_BYTES = 64 * 1024, SEARCH_MS = 500 };
+    struct search_records_request *request = wire_new(arena, search_records_request);
+
+    request->topic = partition->id.topic;
+    request->topic_id = topic_id;
+    request->partition = partition->id.index;
+    request->begin_offset = first_lagging_offset(partition);
+    request->isolation_level = 0;
+    request->max_records = 1;
+    request->max_bytes = SEARCH_BYTES;
+    request->max_field_bytes = 1;
+    request->max_scan_bytes = SEARCH_BYTES;
+    request->max_time_ms = SEARCH_MS;
+    return request;
+}
+
+void group_take_age(struct described_partition *partition, const struct search_records_response *response,
+                    int64_t now_ms)
+{
+    if (!response || response->error_code)
+        return;
+
+    int64_t written_ms = response->records.count > 0 ? response->records.items[0].timestamp : -1;
+    if (written_ms >= 0)
+        partition->age_ms = now_ms > written_ms ? now_ms - written_ms : 0;
+    else if (response->records.count <= 0 && response->next_offset >= partition->end)
+        partition->age_ms = 0; /* Only transaction markers are left. */
+}
+
 int64_t group_lag(const struct described_group *group, struct str topic)
 {
     int64_t sum = -1;

@@ -75,6 +75,10 @@ struct described_group {
     int32_t epoch, assignment_epoch;
     VEC(struct described_member) members;
 
+    /* The offsets of a share group set these. */
+    struct str dead_letter_fault; /* Why its dead-letter topic does not work; empty: no cause is known. */
+    bool starts_at_end;           /* It skips the records that precede its first fetch of a partition. */
+
     VEC(struct group_assignment) assignments;   /* They are sorted by partition, then by member. */
     VEC(struct described_partition) partitions; /* Each is assigned or has an offset. They are sorted. */
 };
@@ -154,6 +158,13 @@ void group_take_ends(struct described_group *group, const struct offset_lookup *
 
 /* Sets the end offset and the lag. Without a committed offset, the lag is not known. */
 void group_set_end(const struct described_group *group, struct described_partition *partition, int64_t end);
+
+/* Returns the request that reads the timestamp of the partition's first lagging record. */
+struct search_records_request *group_age_request(const struct described_partition *partition,
+                                                 struct uuid topic_id, struct arena *arena);
+/* Sets the partition's age. The response may be NULL. */
+void group_take_age(struct described_partition *partition, const struct search_records_response *response,
+                    int64_t now_ms);
 
 /* Sums the lag in one topic, or in all (null). Returns -1 without offsets, or if the lag of one is unknown.
  */

@@ -254,6 +254,9 @@ static void take_committed(const struct groups_reader *reader, struct described_
 static void take_start_offsets(const struct groups_reader *reader, struct described_group *group,
                                const struct describe_share_group_offsets_response_group *from)
 {
+    group->dead_letter_fault = keep(reader, from->dead_letter_fault);
+    group->starts_at_end = from->starts_at_end;
+
     for (int32_t t = 0; t < from->topics.count; t++) {
         struct str topic = keep(reader, from->topics.items[t].topic_name);
         for (int32_t p = 0; p < from->topics.items[t].partitions.count; p++) {

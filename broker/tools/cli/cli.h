@@ -90,6 +90,7 @@ int cli_token_expire(const struct args *args);
 int cli_group_list(const struct args *args);
 int cli_group_describe(const struct args *args);
 int cli_group_reset(const struct args *args);
+int cli_group_send_back(const struct args *args);
 int cli_group_delete(const struct args *args);
 int cli_acl_list(const struct args *args);
 int cli_acl_add(const struct args *args);

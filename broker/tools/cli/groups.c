@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #define OFFSET_COLUMNS "group topic partition committed end lag lag_s member client host"
+#define TO_KEEP_THEM "To get them, set the group config share.auto.offset.reset=earliest first.\n"
 
 static struct str join(struct arena *arena, struct str list, struct str item)
 {
@@ -48,10 +49,11 @@ static void put_topic(struct group_view *view, struct routes *routes, struct str
         struct topic_partition_id id = {name, p};
         struct described_partition *partition = group_find_partition(&view->described, id);
         struct described_member owners = owners_of(view, id);
+        if (partition)
+            group_set_end(&view->described, partition, ends[p]);
         if (!partition || (partition->committed < 0 && owners.id.size < 0))
             continue;
 
-        group_set_end(&view->described, partition, ends[p]);
         int64_t since =
             partition->lag > 0 ? lag_time_at(routes, topic, p, first_lagging_offset(partition)) : -1;
         struct waiting_sum waiting = group_waiting(&view->described, partition, 1);
@@ -69,6 +71,62 @@ static void put_topic(struct group_view *view, struct routes *routes, struct str
         table_text(table, owners.host);
         table_int_if(table, waiting.records >= 0, waiting.records);
         table_time(table, waiting.next_due_ms);
+    }
+}
+
+/* The records in partitions that the share group has been given, but has never fetched. */
+static int64_t count_unfetched(struct group_view *view, struct routes *routes, struct str name)
+{
+    struct routed_topic *topic = routes_find(routes, arena_str(&view->arena, name).data, false);
+    int64_t *starts = NULL, count = 0;
+
+    for (int32_t p = 0; p < topic->count; p++) {
+        const struct described_partition *partition =
+            group_find_partition(&view->described, (struct topic_partition_id){name, p});
+        if (!partition || partition->committed >= 0 || partition->end <= 0)
+            continue;
+
+        if (!starts) {
+            starts = arena_alloc(&view->arena, (size_t)topic->count * sizeof *starts);
+            routes_offsets(routes, topic, OFFSET_EARLIEST, starts);
+        }
+        count += starts[p] < 0 ? 0 : max_of(partition->end - starts[p], 0);
+    }
+    return count;
+}
+
+/* A group that does not exist has configs all the same. A cluster may not know this request. */
+static void ask_as_share_group(struct group_view *view)
+{
+    struct groups_request request =
+        groups_offsets_request(GROUP_TYPE_SHARE, &view->described.id, 1, &view->arena);
+    struct groups_reader reader = {.arena = &view->arena, .only = &view->described};
+    void *response;
+
+    if (!client_ask(view->client, view->coordinator, request.key, request.version, request.body, &view->arena,
+                    &response))
+        groups_take(&reader, request.key, response);
+}
+
+static void warn_of_queue(struct group_view *view, struct routes *routes)
+{
+    const struct described_group *group = &view->described;
+    struct str topic;
+    void *unused;
+
+    if (!str_empty(group->dead_letter_fault))
+        fprintf(stderr, "cairn: warning: the group's dead-letter topic does not work: %s\n",
+                terminal_name(arena_str(&view->arena, group->dead_letter_fault).data));
+    if (group->starts_at_end && view->topics.count == 0)
+        fprintf(stderr,
+                "A new share group of this name skips the records that are already there. " TO_KEEP_THEM);
+
+    for (size_t at = 0; group->starts_at_end && map_next_key(&view->topics, &at, &topic, &unused);) {
+        int64_t count = count_unfetched(view, routes, topic);
+        if (count > 0)
+            fprintf(stderr,
+                    "cairn: warning: the group will skip %lld record%s already in %.*s. " TO_KEEP_THEM,
+                    (long long)count, count == 1 ? "" : "s", STR_ARG(topic));
     }
 }
 
@@ -96,8 +154,8 @@ int cli_group_describe(const struct args *args)
     routes.partial = true;
     for (int at = 0; (name = arg_operand(args, &at));) {
         struct group_view view;
-        int failed =
-            client_complain("group", str_of(name), group_view_look_any(&view, client, name), STR_NULL);
+        int16_t error = group_view_look_any(&view, client, name);
+        int failed = client_complain("group", str_of(name), error, STR_NULL);
         if (!failed && client_complain("cannot fetch the committed offsets of group", str_of(name),
                                        group_view_offsets(&view), STR_NULL))
             exit(1);
@@ -113,6 +171,9 @@ int cli_group_describe(const struct args *args)
         if (!failed && !table.json)
             fprintf(stderr, "%s: %.*s, %zu member%s\n", terminal_name(name), STR_ARG(view.described.state),
                     view.described.members.count, view.described.members.count == 1 ? "" : "s");
+        if (error == KE_GROUP_ID_NOT_FOUND)
+            ask_as_share_group(&view);
+        warn_of_queue(&view, &routes);
         status |= failed;
         has_share_group |= !failed && view.described.type == GROUP_TYPE_SHARE;
         group_view_free(&view);

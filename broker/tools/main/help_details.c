@@ -238,6 +238,14 @@ static const struct help_details details[] = {
      "--to WHERE\tRequired\n"
      "--execute\tCommit the new offsets, which are otherwise only shown\n" HELP_WHERE,
      "cairn group reset-offsets billing --topic orders --to -15m --execute\n"},
+    {"group send-back",
+     "Write a share group's dead letters to their source topics again. The consumer group GROUP.send-back "
+     "remembers how far it got.",
+     "--topic TOPIC\tThe dead-letter topic; by default the group's\n"
+     "--unverified\tAlso send records that cannot be compared with their original\n"
+     "--skip\tPass over dead letters that cannot be sent, instead of stopping there\n"
+     "--execute\tSend the records, which are otherwise only shown\n",
+     "cairn group send-back workers --execute\n"},
     {"group delete", NULL, "", "cairn group delete billing\n"},
     {"acl list", NULL, HELP_RESOURCES, "cairn acl list --topic orders\n"},
     {"acl add",

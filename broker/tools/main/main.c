@@ -135,6 +135,9 @@ const struct command commands[] = {
     {"group reset-offsets", cli_group_reset, "GROUP [--topic TOPIC]... [--to WHERE] [--execute]",
      "Reset the offsets of an inactive group to WHERE (earliest, latest, OFFSET, -100, -15m, 2026-01-31);\n"
      "      without --execute, only show the new offsets"},
+    {"group send-back", cli_group_send_back, "GROUP [--topic TOPIC] [--unverified] [--skip] [--execute]",
+     "Write a share group's dead letters to their source topics again, each once;\n"
+     "      without --execute, only show what would be sent"},
     {"group delete", cli_group_delete, "GROUP...", "Delete inactive groups and their committed offsets"},
     {"acl list", cli_acl_list, "[USER...] " OF_WHAT,
      "List ACLs; for a topic, group or transactional id, all ACLs that match it"},

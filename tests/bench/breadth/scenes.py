@@ -166,6 +166,17 @@ def records(site: Site) -> None:
     run_command(site.command_line(["produce", "avro", "--value-subject", "avro-value"]), lines)
 
 
+def dead_letters(site: Site) -> None:
+    """The site's topic holds a dead letter of its share group for each record of the topic `jobs`."""
+    site.layout = {site.topic: 1}
+    create_topics(site, {**site.layout, "jobs": 1})
+    fields = ({"topic": "jobs", "partition": 0, "offset": offset, "group": site.share_group} for offset in range(site.n))
+    letters = ({"value": None, "headers": [{"name": "__dlq.errors." + name, "value": str(value)} for name, value in one.items()]} for one in fields)
+
+    run_command(site.command_line(["produce", "jobs"]), site.write("jobs", "job\n" * site.n))
+    run_command(site.command_line(["produce", site.topic, "--input", "json"]), site.write("letters", "".join(json.dumps(one) + "\n" for one in letters)))
+
+
 def record_schema(doc: str, fields: int = 1) -> str:
     """All of these are compatible with each other."""
     return json.dumps({"type": "record", "name": "r", "doc": doc,

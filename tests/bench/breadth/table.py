@@ -293,6 +293,13 @@ FEW_RECORDS = [
     request("produce", acks=-1, timeout_ms=TIMEOUT_MS, topics=each_partition(records=lambda site: batch([name.encode() for name in site.names]))),
 ]
 
+DEAD_LETTERS = [
+    command("group send-back", "{share_group} --topic {topic}", shows="The original"),
+    Row(command("group send-back", "{share_group} --topic {topic} --execute", shows="sent"),
+        after=(command("group delete", "{share_group}.send-back"),)),
+    http("POST /v1/topics/{topic}/send-back", {"partition": 0, "offset": 0}, shows="sent"),
+]
+
 SCHEMA, NEXT_SCHEMA = {"schema": "{schema}"}, {"schema": "{next_schema}"}
 register_next = registry("POST /subjects/S/versions", NEXT_SCHEMA)
 remove_next = tuple(registry("DELETE /subjects/S/versions/V" + query, V="{next_version}") for query in ("", "?permanent=true"))
@@ -431,6 +438,7 @@ SCENES = [
     Scene("transactions", 100, scenes.transactions, TRANSACTIONS),
     Scene("records", 20000, scenes.records, RECORDS),
     Scene("few-records", 1000, scenes.with_queue(scenes.records), FEW_RECORDS),
+    Scene("dead-letters", 20, scenes.dead_letters, DEAD_LETTERS),
     Scene("subjects", 100, scenes.subjects, [*SUBJECT, *SUBJECTS]),
     Scene("versions", 100, scenes.versions, [*SUBJECT, *VERSIONS]),
     Scene("fields", 100, scenes.fields, SUBJECT),

@@ -183,7 +183,7 @@ def test_a_share_group_goes_on_at_its_start_offset(clusters, forced):
 def test_a_queue_keeps_its_delay_retries_and_dead_letters(clusters):
     source, target = clusters(1, **SMALL), clusters(1, **SMALL)
     configs = {"share.delivery.delay.ms": "0", "share.retry.backoff.ms": "400000", "share.retry.backoff.max.ms": "500000",
-               "share.partition.max.waiting.records": "20000", "share.delivery.count.limit": "10",
+               "share.partition.max.waiting.records": "20000", "share.delivery.count.limit": "10", "share.member.max.records": "3",
                "share.record.lock.duration.ms": "60000", "errors.deadletterqueue.topic.name": "dlq.t",
                "errors.deadletterqueue.copy.record.enable": "true"}
     source.create("t")
@@ -201,6 +201,7 @@ def test_a_queue_keeps_its_delay_retries_and_dead_letters(clusters):
 
     mirror(target, source, r"t|dlq\.t")
     wait_for(lambda: set_here("queue") == configs, "the configs")
+    wait_for(lambda: "read-only" in target.run("config", "set", "errors.deadletterqueue.topic.name=dlq.t", "--group", "own").stderr, "a refusal")
     source.cairn("config", "unset", "share.delivery.count.limit", "--group", "queue")
     target.cairn("mirror", "promote", "m")
     assert set_here("queue") == {**configs, "share.delivery.count.limit": "5"} and set_here("plain") == {}

@@ -7,7 +7,7 @@ from support.clients import delete_records, kcat
 from support.cluster import CAIRN, GUARD_S, wait_for
 from support.exporting import config_of, export_all, start_at, target_of
 from support.share_client import EXCEEDED, RELEASE, check_dead_letter_records, dead_letters, headers
-from support.share_dlq import configure, counted, set_level, wait_for_failure
+from support.share_dlq import configure, configure_missing, counted, set_level, wait_for_failure
 from support.tokens import STANDARD
 
 ENABLED = {"errors_deadletterqueue_group_enable": "true"}
@@ -52,8 +52,11 @@ def test_it_needs_share_version_2(start):
     cluster = start(level=1)
     cluster.create("t")
     cluster.create("dlq.g", **ENABLED)
+    assert "kafka-features upgrade --feature share.version=2" in cluster.cairn(
+        "config", "set", "--group", "g", "errors.deadletterqueue.topic.name=dlq.g", status=1)
+    set_level(cluster, 2)
     consumer = configure(cluster)
-    assert "kafka-features upgrade --feature share.version=2" in cluster.nodes[1].log()
+    set_level(cluster, 1)
     write(cluster, 2)
     consumer.reject(1)
     set_level(cluster, 2)
@@ -65,13 +68,14 @@ def test_a_group_writes_only_to_topics_that_allow_it(start):
     cluster = start()
     node = cluster.nodes[1]
     cluster.create("t")
-    cluster.create("dlq.closed")
-    cluster.create("payments", **ENABLED)
     write(cluster, 3, "-z", "lz4")
     reasons = {"dlq.closed": "does not have errors.deadletterqueue.group.enable=true", "dlq.missing": "it does not exist",
                "payments": "does not start with errors.deadletterqueue.topic.name.prefix"}
+    consumers = {name: configure_missing(cluster, name, name) for name in reasons}
+    cluster.create("dlq.closed")
+    cluster.create("payments", **ENABLED)
     for name, reason in reasons.items():
-        consumer = configure(cluster, name, name)
+        consumer = consumers[name]
         consumer.reject(3)
         wait_for_failure(node, name)
         assert reason in node.log() and counted(node, "totalproducerequests", name) == 0 and start_offset(cluster, name) == "0"
@@ -101,7 +105,7 @@ def test_waiting_records_are_bounded_and_outlive_their_originals(start):
     cluster = start()
     cluster.create("t")
     write(cluster, 130, "-X", "batch.num.messages=10")
-    consumer = configure(cluster, share_partition_max_record_locks=100)
+    consumer = configure_missing(cluster, share_partition_max_record_locks=100)
     assert consumer.reject(100) == list(range(100))
     assert len(consumer.poll()) < 10 and consumer.poll() == []  # Only the rest of a batch that crosses the limit.
     assert delete_records(cluster.nodes[1], "t", 120) == (0, 120) and consumer.poll() == []
@@ -114,7 +118,7 @@ def test_waiting_records_can_be_dropped(start):
     cluster = start()
     cluster.create("t")
     write(cluster, 2)
-    consumer = configure(cluster)
+    consumer = configure_missing(cluster)
     consumer.reject(2)
     wait_for_failure(cluster.nodes[1])
     cluster.cairn("config", "unset", "--group", "g", "errors.deadletterqueue.topic.name")
@@ -125,7 +129,7 @@ def test_the_next_leader_writes_what_a_crashed_one_could_not(start):
     cluster = start(3, broker_hang_timeout_ms=0)  # A new leader would not know the consumer's locks.
     cluster.create("t")
     write(cluster, 3)
-    consumer = configure(cluster, share_delivery_count_limit=2)
+    consumer = configure_missing(cluster, share_delivery_count_limit=2)
     consumer.reject(2)
     for _ in range(2):
         consumer.acknowledge({consumer.acquire(1)[0]: RELEASE})
@@ -151,7 +155,7 @@ def test_export_for_kafka_4_3_waits_for_the_records_and_leaves_out_the_configs(c
     node = cluster.nodes[1]
     cluster.create("t")
     write(cluster, 1)
-    consumer = configure(cluster)
+    consumer = configure_missing(cluster)
     consumer.reject(1)
     consumer.close()
     node.stop()

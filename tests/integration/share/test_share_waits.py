@@ -68,8 +68,9 @@ def wait_for_row(cluster, consumer=None, **expected):
 
 
 def test_the_wait_doubles_and_the_last_delivery_is_a_dead_letter_at_once(start):
-    cluster, consumer = start(3, share_retry_backoff_ms=400, share_delivery_count_limit=4, errors_deadletterqueue_topic_name="dlq.g")
+    cluster, consumer = start(3, share_retry_backoff_ms=400, share_delivery_count_limit=4)
     cluster.create("dlq.g", errors_deadletterqueue_group_enable="true")
+    set_group(cluster, errors_deadletterqueue_topic_name="dlq.g")
     write(cluster, [0])
     assert consumer.acquire(1) == [0]
 

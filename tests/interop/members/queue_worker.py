@@ -18,6 +18,7 @@ while True:
 
     at_ms, lines = int(time.time() * 1000), []
     for record in records:
+        time.sleep(2 * record.value().startswith(b"s"))
         fails = at_ms < int(fail_until_ms) or (record.value().startswith(b"r") and record.delivery_count() == 1)
         consumer.acknowledge(record, AcknowledgeType.RELEASE if fails else AcknowledgeType.ACCEPT)
         accepted += not fails

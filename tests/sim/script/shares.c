@@ -8,9 +8,7 @@
 
 #define GROUP "sharers"
 #define STATE_TOPIC "__share_group_state"
-#define SETTINGS                                                                                 \
-    "share.coordinator.state.topic.num.partitions=1\ngroup.share.record.lock.duration.ms=2000\n" \
-    "errors.deadletterqueue.auto.create.topics.enable=true\n"
+#define SETTINGS "share.coordinator.state.topic.num.partitions=1\ngroup.share.record.lock.duration.ms=2000\n"
 
 enum { LEAVE_EPOCH = -1, LOCK_MS = 2000, FETCH_MS = 200, FAR = 100000 };
 
@@ -273,6 +271,7 @@ static void fail_dead_letters(struct script_run *run)
     script_ask_leader(
         run, SCRIPT_TOPIC, (struct script_api){API_UPDATE_FEATURES, 2},
         &(struct update_features_request){.timeout_ms = LOCK_MS, .feature_updates = {&update, 1}});
+    script_configure(run, RESOURCE_BROKER, "", "errors.deadletterqueue.auto.create.topics.enable=true");
     script_configure(run, RESOURCE_GROUP, GROUP, "errors.deadletterqueue.topic.name=" TAKERS_DLQ);
     script_configure(run, RESOURCE_GROUP, GROUP, "errors.deadletterqueue.copy.record.enable=true");
     begin(run);

@@ -67,7 +67,7 @@ static void on_begun(void *context, enum err err, void *body, struct arena *aren
 static void set_begin(struct taker *taker)
 {
     struct arena arena = {0};
-    struct incremental_alter_configs_request_config configs[4 + WAITS_CONFIGS] = {
+    struct incremental_alter_configs_request_config configs[5 + WAITS_CONFIGS] = {
         {STR("share.auto.offset.reset"), 0, STR("earliest")},
         {STR("errors.deadletterqueue.topic.name"), 0, STR(TAKERS_DLQ)},
         {STR("errors.deadletterqueue.copy.record.enable"), 0, STR("true")},
@@ -75,6 +75,10 @@ static void set_begin(struct taker *taker)
     int32_t count = world_of(taker)->plan.dlq ? 3 : 1;
     if (world_of(taker)->plan.takes_committed)
         configs[count++] = configs[3];
+    if (world_of(taker)->plan.member_records)
+        configs[count++] = (struct incremental_alter_configs_request_config){
+            STR("share.member.max.records"), 0,
+            arena_printf(&arena, "%d", world_of(taker)->plan.member_records)};
     taker->has_ended_delay = waits_delay_has_to_end(world_of(taker));
     count += waits_configs(world_of(taker), &arena, &configs[count]);
 

@@ -1,5 +1,6 @@
 /* mirror_sync.c - UpdateMirror: the topics, configs and ACLs that the sync broker sends; see mirrors.h. */
 #include "broker/base/metadata/cordons.h"
+#include "broker/core/controller/config_request.h"
 #include "broker/core/controller/default_factor.h"
 #include "broker/core/controller/policies/mirrors.h"
 
@@ -199,7 +200,7 @@ static struct str take_group_config(const struct update *self,
     struct incremental_alter_configs_request_resource resource = {
         .resource_type = RESOURCE_GROUP, .resource_name = asked->group_id, .configs = {&config, 1}};
     struct incremental_alter_configs_response response = {0};
-    controller_change_configs(
+    controller_copy_configs(
         self->controller,
         &(struct incremental_alter_configs_request){.resources = {&resource, 1}, .validate_only = stays},
         self->arena, &response);

@@ -81,6 +81,6 @@ bool loads_first(struct api_common *common, struct request *request, enum coordi
 /* ---- waiting_records.c ---- */
 
 /* It fills the partitions without an error, if the sender may describe the group. */
-void waiting_records_describe(const struct request *request, struct list_offsets_response *response);
+void waiting_records_describe(struct request *request, struct list_offsets_response *response);
 
 #endif

@@ -8,6 +8,7 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/share_waits.h"
 #include "broker/coordinators/group/group.h"
+#include "broker/coordinators/share/dlq.h"
 #include "broker/core/cluster/peers.h"
 #include "broker/front/api/common/access.h"
 #include "broker/front/api/common/api_common.h"
@@ -49,6 +50,7 @@ struct describing { /* In the request's arena. */
 
 struct end_asked { /* One partition's end. In the request's arena. */
     struct describing *describing;
+    group_out *group;
     partition_out *out;
     int32_t done;
 };
@@ -73,11 +75,14 @@ static void on_end(void *context, enum err err, void *body, struct arena *arena)
         asked->out->waiting = found->waiting;
         asked->out->next_due_ms = found->next_due_ms;
         asked->out->lag_offset = found->lag_offset;
+        if (str_empty(asked->group->dead_letter_fault) && !str_empty(found->dead_letter_fault))
+            asked->group->dead_letter_fault =
+                arena_str(&asked->describing->request->arena, found->dead_letter_fault);
     }
     end_one(asked->describing);
 }
 
-static void ask_for_end(struct describing *describing, struct str group_id, const struct topic *topic,
+static void ask_for_end(struct describing *describing, group_out *group, const struct topic *topic,
                         partition_out *out, int32_t done)
 {
     struct share_api *api = share_api_of(describing->request);
@@ -85,13 +90,14 @@ static void ask_for_end(struct describing *describing, struct str group_id, cons
     if (!partition || partition->leader < 0 || done < 0)
         return;
     struct end_asked *asked = arena_zalloc(&describing->request->arena, sizeof *asked);
-    *asked = (struct end_asked){describing, out, done};
+    *asked = (struct end_asked){describing, group, out, done};
     struct list_offsets_request_partition place = {
         .partition_index = partition->index, .current_leader_epoch = -1, .timestamp = OFFSET_LATEST};
     struct list_offsets_request_topic place_topic = {.name = str_of(topic->name), .partitions = {&place, 1}};
     struct list_offsets_request request = {.replica_id = -1, .topics = {&place_topic, 1}};
-    if (group_has_waits(api->view->image, group_id))
-        request.share_group = group_id;
+    if (group_has_waits(api->view->image, group->group_id) ||
+        dlq_is_enabled(&api->view->settings, group->group_id))
+        request.share_group = group->group_id;
     describing->waiting++;
     ask_broker(api->peers, partition->leader, &(struct call){on_end, asked, API_LIST_OFFSETS, 7, ENDS_MS},
                &request);
@@ -122,7 +128,7 @@ static void on_ledgers(struct share_round *round)
             out->start_offset = found->start;
             out->leader_epoch = found->leader_epoch;
             if (!found->error && found->start >= 0)
-                ask_for_end(asked->describing, asked->out->group_id,
+                ask_for_end(asked->describing, asked->out,
                             image_visible_topic(api->view->image, found->topic_id), out, found->done);
         }
     end_one(asked->describing);
@@ -212,6 +218,12 @@ static void list_partitions(struct share_api *api, struct request *request,
                           : KE_GROUP_AUTHORIZATION_FAILED;
     if (out->error_code)
         return;
+
+    const char *fault = dlq_fault(api->coordinators, out->group_id);
+    const char *reset = group_setting(&api->view->settings, out->group_id, "share.auto.offset.reset");
+    out->dead_letter_fault = arena_str(&request->arena, str_of(fault ? fault : ""));
+    out->starts_at_end = strcmp(reset, "latest") == 0;
+
     if (named)
         list_asked(api, asked, &request->arena, out);
     else

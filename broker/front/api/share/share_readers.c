@@ -72,6 +72,14 @@ static void on_share(struct share_watch *watch)
         report(reader);
 }
 
+/* A session at its limit reads nothing, so it may not have read since the last report. */
+static void on_freed(struct share_watch *watch)
+{
+    struct share_reader *reader = container_of(watch, struct share_reader, share);
+    reader->reports = true;
+    report(reader);
+}
+
 /* ---- reading ---- */
 
 static void watch(struct share_reader *reader, struct partition *partition, struct share_leader *leader)
@@ -96,6 +104,8 @@ static void acquire(struct share_read *read, struct share_leader *leader, struct
                               .looks = &reader->owner->sharing->looks};
     read->had_time = *take.looks > 0;
     share_leader_take(leader, &take, &read->taken);
+    if (leader->share.limits.member_records > 0)
+        reader->share.held = share_held(&leader->share, reader->who->member);
     share_leader_changed(leader);
 
     demand->is_unfinished = read->taken.unfinished;
@@ -185,13 +195,14 @@ struct share_reader *share_reader_of(struct share_slot *slot, const struct parti
     share_reader_end(slot, false);
     who->refs++;
     slot->reader = mem_alloc(sizeof *slot->reader);
-    *slot->reader = (struct share_reader){.owner = owner,
-                                          .who = who,
-                                          .id = {who->group, slot->topic_id, slot->index},
-                                          .log.moved = on_log,
-                                          .share.moved = on_share,
-                                          .slot = slot,
-                                          .wake.done = on_wake,
-                                          .end.done = on_end};
+    *slot->reader =
+        (struct share_reader){.owner = owner,
+                              .who = who,
+                              .id = {who->group, slot->topic_id, slot->index},
+                              .log.moved = on_log,
+                              .share = {.moved = on_share, .member = who->member, .freed = on_freed},
+                              .slot = slot,
+                              .wake.done = on_wake,
+                              .end.done = on_end};
     return slot->reader;
 }

@@ -29,7 +29,7 @@ struct share_reader {
     struct share_identity *who;
     struct share_id id;
 
-    /* Only the owner uses these. */
+    /* Only the owner uses these, but the session's loop reads share.held. */
     struct partition_watch log;
     struct share_watch share;
     struct share_leader *leader; /* Valid while `share` is linked. */

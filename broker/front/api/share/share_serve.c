@@ -11,11 +11,13 @@
  * read.
  */
 #include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/metadata/share_waits.h"
 #include "broker/core/replica/ownership.h"
 #include "broker/front/api/common/access.h"
 #include "broker/front/api/common/leader_hint.h"
 #include "broker/front/api/common/quotas.h"
 #include "broker/front/api/share/share_sessions.h"
+#include "common/minmax.h"
 
 enum { STALLED_RETRY_MS = 50 };
 
@@ -192,6 +194,20 @@ static void go_on(struct share_task *task)
     share_run_on(pass->reads.items[0].reader->owner, task->api, &pass->job);
 }
 
+/* Of `wanted` records, those that share.member.max.records leaves it. Only a pass raises what it holds. */
+static int32_t allowed_records(const struct share_session *session, int32_t wanted)
+{
+    int64_t room =
+        group_setting_int(&session->api->view->settings, session->who->group, SHARE_MEMBER_RECORDS);
+    const struct share_slot *slot;
+    if (room == 0)
+        return wanted;
+
+    for (size_t at = 0; map_next(&session->slots, &at, &slot);)
+        room -= slot->reader ? slot->reader->share.held : 0;
+    return (int32_t)max_of(0, min_of(room, wanted));
+}
+
 static void begin(struct share_task *task, bool measures)
 {
     const struct share_fetch_request *asked = task->request->body;
@@ -204,12 +220,13 @@ static void begin(struct share_task *task, bool measures)
     pass->is_last = pass->is_expired;
     pass->is_urgent = is_throttled;
     pass->repeats = false;
-    pass->demand = (struct share_demand){.only_measures = measures,
-                                         .lacking_bytes = asked->min_bytes,
-                                         .records = is_throttled ? 0 : asked->max_records,
-                                         .bytes = asked->max_bytes < most ? asked->max_bytes : (int32_t)most,
-                                         .batch_size = asked->batch_size > 0 ? asked->batch_size : 1,
-                                         .strict = asked->share_acquire_mode == 1};
+    pass->demand = (struct share_demand){
+        .only_measures = measures,
+        .lacking_bytes = asked->min_bytes,
+        .records = is_throttled ? 0 : allowed_records(task->session, asked->max_records),
+        .bytes = asked->max_bytes < most ? asked->max_bytes : (int32_t)most,
+        .batch_size = asked->batch_size > 0 ? asked->batch_size : 1,
+        .strict = asked->share_acquire_mode == 1};
     go_on(task);
 }
 

@@ -7,7 +7,7 @@ import { openDialog } from "../ui/dialog.js";
 import { checkbox } from "../ui/form.js";
 import { table } from "../ui/table.js";
 import { muted, status } from "../ui/widgets.js";
-import { Plan, inSourceOrder } from "./plan.js";
+import { Plan } from "./plan.js";
 import { sendAll } from "./send.js";
 
 /** @import { Step } from "./plan.js" */
@@ -83,7 +83,7 @@ function reportOf(steps, outcomes) {
  * @param {Api.Record[]} shown
  */
 export function sendBack(topic, shown) {
-    const letters = inSourceOrder(shown);
+    const letters = [...shown].sort((a, b) => a.offset - b.offset);
     /** @type {Step[]} */
     let steps = [];
     /** @type {(() => string) | null} */
@@ -113,7 +113,7 @@ export function sendBack(topic, shown) {
             } finally {
                 progress = null;
             }
-            steps = plan.steps;
+            steps = plan.inSourceOrder();
             return planView(steps);
         },
         submit: async (_, closed) => {

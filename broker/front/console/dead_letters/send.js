@@ -2,18 +2,17 @@
 // order, and the outcome of at most one is unknown.
 import { asApiError } from "../lib/api.js";
 import { redraw } from "../lib/redraw.js";
-import { mayBeWritten, writeExact } from "../messages/exact.js";
+import { mayBeWritten } from "../messages/exact.js";
 import { forgetOldAttempts, lastAttempt, setAttempt } from "./history.js";
 
 /** @import { Step, Write } from "./plan.js" */
 /** @typedef {{state: "Sent" | "Unknown" | "Failed" | "Skipped", note: string}} Outcome */
 
 /**
- * @param {import("../messages/exact.js").Place} source
  * @param {Write} write
  * @returns {Promise<Outcome>}
  */
-async function sendOne({ topic, partition }, { id, content, earlier }) {
+async function sendOne({ id, send, earlier }) {
     if (lastAttempt(id)?.time !== earlier?.time) {
         return { state: "Skipped", note: "This browser has sent it since the preview." };
     }
@@ -26,9 +25,9 @@ async function sendOne({ topic, partition }, { id, content, earlier }) {
     }
 
     try {
-        const { offset } = await writeExact(topic, partition, content);
-        setAttempt(id, { time, offset });
-        return { state: "Sent", note: `It is now at offset ${offset}.` };
+        const { offset, note } = await send();
+        setAttempt(id, offset === null ? earlier : { time, offset });
+        return { state: offset === null ? "Skipped" : "Sent", note };
     } catch (error) {
         const { code, message } = asApiError(error);
         const note = code ? `${message} (${code})` : message;
@@ -48,11 +47,11 @@ async function sendOne({ topic, partition }, { id, content, earlier }) {
 export async function sendAll(steps, outcomes, cancelled) {
     forgetOldAttempts();
     for (const step of steps) {
-        if (!step.source || !step.write || cancelled.aborted) {
+        if (!step.write || cancelled.aborted) {
             continue;
         }
 
-        const outcome = await sendOne(step.source, step.write);
+        const outcome = await sendOne(step.write);
         outcomes.set(step, outcome);
         redraw();
         if (outcome.state === "Failed" || outcome.state === "Unknown") {

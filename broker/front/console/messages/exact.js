@@ -9,7 +9,7 @@ import { ApiError, asApiError, call } from "../lib/api.js";
 const BODY_BYTES_MAX = 4 * 1024 * 1024 - 100;
 const HEADERS_MAX = 1000;
 const CHUNK_BYTES = 8192;
-export const TOO_LARGE = "RECORD_TOO_LARGE";
+const TOO_LARGE = "RECORD_TOO_LARGE";
 
 /** @param {string} text */
 export function base64Of(text) {
@@ -47,23 +47,22 @@ export function placeText({ topic, partition, offset }) {
 }
 
 /** @param {Content} content The result is the size of the request that writes it. */
-export function requestSize(content) {
+function requestSize(content) {
     return JSON.stringify(content).length;
 }
 
 /**
  * @param {Place} place
- * @param {"read_committed" | "read_uncommitted"} isolation
  * @returns {Promise<ExactRecord | null>} It is null if there is no such record.
  */
-export async function readExact(place, isolation) {
+async function readExact(place) {
     const { topic, partition, offset } = place;
     if (!Number.isSafeInteger(offset)) {
         throw new ApiError(0, TOO_LARGE, "The console cannot address an offset above 2^53. Use cairn consume and cairn produce.");
     }
 
     const { records: [found], next, progress } = await call("GET /v1/topics/{topic}/records/export", {
-        params: { topic, partition, from: String(offset), limit: 1, isolation },
+        params: { topic, partition, from: String(offset), limit: 1, isolation: "read_uncommitted" },
     });
     if (!found && next !== null && !progress.scannedRecords) {
         throw new Error(`The leader did not read ${placeText(place)} in time. Try again.`);
@@ -87,7 +86,7 @@ export async function readExact(place, isolation) {
  * @returns {Promise<ExactRecord | null>} It is null if the record is gone, also if a new topic of that name has another.
  */
 export async function readShown(topic, { partition, offset, timestamp }) {
-    const record = await readExact({ topic, partition, offset }, "read_uncommitted");
+    const record = await readExact({ topic, partition, offset });
     return record && Math.max(record.timestamp, -1) === (timestamp ?? -1) ? record : null;
 }
 

@@ -8,7 +8,7 @@ import { watch } from "../lib/watch.js";
 import { configsCard } from "../ui/configs.js";
 import { groupState, rebalanceList, topicLink } from "../ui/kafka.js";
 import { pagedTable } from "../ui/table.js";
-import { button, card, empty, loaded, meter, muted, pageHead, stats, tabs } from "../ui/widgets.js";
+import { button, card, empty, loaded, meter, muted, notice, pageHead, stats, tabs } from "../ui/widgets.js";
 
 const TABS = { offsets: "Offsets", members: "Members", rebalances: "Rebalances", configs: "Configs" };
 
@@ -106,6 +106,7 @@ export function groupPage(id, tab = "offsets") {
             actions: data && [button("Delete group", () => deleteGroup(id), "danger"), button("Reset offsets", () => resetOffsets(data), "primary")],
         }),
         loaded(resource, group => [
+            group.deadLetterFault && notice("bad", `The dead-letter topic does not work: ${group.deadLetterFault}.`),
             stats(
                 { label: "Lag", value: whole(group.lag), note: "records" },
                 { label: "Time lag", value: seconds(group.lagSeconds) },

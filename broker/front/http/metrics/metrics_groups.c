@@ -1,8 +1,8 @@
-/* metrics_groups.c - how far consumer groups are, as kafka_exporter tells it; see admin.h. */
+/* metrics_groups.c - how far groups are; consumer groups as kafka_exporter tells it; see admin.h. */
 #include "broker/base/telemetry/exposition.h"
 #include "broker/front/http/metrics/metrics.h"
 
-enum figure { OFFSET, LAG, OFFSET_SUM, LAG_SUM, MEMBERS, FIGURES };
+enum figure { OFFSET, LAG, OFFSET_SUM, LAG_SUM, MEMBERS, SHARE_LAG, SHARE_AGE, FIGURES };
 
 static const char *const names[FIGURES][2] = {
     {"kafka_consumergroup_current_offset", "Committed offset of a consumer group in a partition"},
@@ -10,6 +10,9 @@ static const char *const names[FIGURES][2] = {
     {"kafka_consumergroup_current_offset_sum", "Sum of a consumer group's committed offsets in a topic"},
     {"kafka_consumergroup_lag_sum", "Lag of a consumer group in a topic, in offsets"},
     {"kafka_consumergroup_members", "Number of members of a consumer group"},
+    {"cairn_share_lag_records",
+     "Records of a topic that a share group has not finished, and that do not wait"},
+    {"cairn_share_lag_seconds", "How long the first of those records has been due"},
 };
 
 struct telling {
@@ -60,6 +63,26 @@ static size_t tell_topic(struct telling *telling, const struct described_group *
     return i - first;
 }
 
+/* The same for a share group. Each figure is that of the partitions for which it is known. */
+static size_t tell_queue(struct telling *telling, const struct described_group *group, size_t first)
+{
+    struct str topic = group->partitions.items[first].id.topic;
+    int64_t lag = -1, age_ms = -1;
+    size_t i = first;
+    for (; i < group->partitions.count && str_eq(group->partitions.items[i].id.topic, topic); i++) {
+        const struct described_partition *partition = &group->partitions.items[i];
+        lag = partition->lag < 0 ? lag : sum_capped(max_of(lag, 0), partition->lag);
+        age_ms = max_of(age_ms, partition->age_ms);
+    }
+
+    telling->labels.size = 0;
+    label_put(&telling->labels, "group", group->id);
+    label_put(&telling->labels, "topic", topic);
+    put(telling, SHARE_LAG, lag);
+    put(telling, SHARE_AGE, age_ms < 0 ? -1 : age_ms / 1000);
+    return i - first;
+}
+
 void metrics_of_groups(const struct survey *survey, bool by_partition, struct buf *out)
 {
     struct telling telling = {.by_partition = by_partition};
@@ -69,7 +92,7 @@ void metrics_of_groups(const struct survey *survey, bool by_partition, struct bu
         label_put(&telling.labels, "consumergroup", group->id);
         put(&telling, MEMBERS, group->is_described ? (int)group->members.count : -1);
         for (size_t at = 0; at < group->partitions.count;)
-            at += tell_topic(&telling, group, at);
+            at += (group->type == GROUP_TYPE_SHARE ? tell_queue : tell_topic)(&telling, group, at);
     }
     for (int i = 0; i < FIGURES; i++) {
         if (telling.out[i].size) {

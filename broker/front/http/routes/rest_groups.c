@@ -153,6 +153,8 @@ static void reply_group(struct rest_call *call)
     int64_t age_ms = put_partitions(call, group);
     put_lag(call, group_lag(group, STR_NULL), age_ms);
     put_waiting(out, group_waiting(group, group->partitions.items, group->partitions.count));
+    json_out_str(out, "deadLetterFault",
+                 str_empty(group->dead_letter_fault) ? STR_NULL : group->dead_letter_fault);
     put_members(call, group);
     put_rebalances(out, group->rebalances);
     json_out_end(out);
@@ -232,5 +234,6 @@ const struct rest_route rest_group_routes[] = {
     {"GET", "/v1/groups/{group}", get_group},
     {"DELETE", "/v1/groups/{group}", delete_group},
     {"POST", "/v1/groups/{group}/reset-offsets", rest_reset_offsets},
+    {"POST", "/v1/topics/{topic}/send-back", rest_send_back},
     {0},
 };

@@ -77,6 +77,6 @@ void offset_lookups_ask(struct rest_call *call, struct offset_lookups *lookups, 
 void offset_lookups_take(struct rest_call *call, struct offset_lookups *lookups);
 
 /* ---- the handlers ---- */
-rest_step rest_list_groups, rest_reset_offsets;
+rest_step rest_list_groups, rest_reset_offsets, rest_send_back;
 
 #endif

@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-enum { LOOKUPS_AT_ONCE = 2000, SEARCHES_AT_ONCE = 32, SEARCH_BYTES = 64 * 1024, SEARCH_MS = 500 };
+enum { LOOKUPS_AT_ONCE = 2000, SEARCHES_AT_ONCE = 32 };
 
 /* ---- ListOffsets ---- */
 
@@ -69,19 +69,6 @@ void group_query_find_lags(struct rest_call *call, rest_step *next)
 
 /* ---- in time ---- */
 
-static void take_first_record(struct rest_call *call, const struct group_request *search)
-{
-    const struct search_records_response *response = group_query_take(call, search->answer);
-    int64_t now_ms = env_wall(call->admin->runtime->env);
-    if (!response || response->error_code)
-        return;
-    int64_t written_ms = response->records.count > 0 ? response->records.items[0].timestamp : -1;
-    if (written_ms >= 0)
-        search->partition->age_ms = now_ms > written_ms ? now_ms - written_ms : 0;
-    else if (response->records.count <= 0 && response->next_offset >= search->partition->end)
-        search->partition->age_ms = 0; /* Only transaction markers are left. */
-}
-
 static int highest_lag_first(const void *a, const void *b)
 {
     return compare_ints(((const struct group_request *)b)->partition->lag,
@@ -92,20 +79,10 @@ static struct rest_answer *ask_first_record(struct rest_call *call,
                                             const struct described_partition *partition)
 {
     const struct topic *topic = image_topic(call->admin->view->image, partition->id.topic);
-    struct search_records_request *request = wire_new(&call->arena, search_records_request);
     if (!topic)
         return NULL;
-    request->topic = partition->id.topic;
-    request->topic_id = topic->id;
-    request->partition = partition->id.index;
-    request->begin_offset = first_lagging_offset(partition);
-    request->isolation_level = 0;
-    request->max_records = 1;
-    request->max_bytes = SEARCH_BYTES;
-    request->max_field_bytes = 1;
-    request->max_scan_bytes = SEARCH_BYTES;
-    request->max_time_ms = SEARCH_MS;
-    return group_query_ask(call, leader_of(call, partition->id), API_SEARCH_RECORDS, 0, request);
+    return group_query_ask(call, leader_of(call, partition->id), API_SEARCH_RECORDS, 0,
+                           group_age_request(partition, topic->id, &call->arena));
 }
 
 /* A few at a time, since a broker limits the searches of all its clients together. */
@@ -114,8 +91,11 @@ static void search_more(struct rest_call *call)
     struct group_query *query = call->state;
     struct group_request *searches = query->requests.items;
     bool has_time = env_now(call->admin->runtime->env) < query->ages.deadline_ms;
-    for (; query->ages.taken < query->ages.sent; query->ages.taken++)
-        take_first_record(call, &searches[query->ages.taken]);
+    for (; query->ages.taken < query->ages.sent; query->ages.taken++) {
+        const struct group_request *search = &searches[query->ages.taken];
+        group_take_age(search->partition, group_query_take(call, search->answer),
+                       env_wall(call->admin->runtime->env));
+    }
     for (; has_time && query->ages.sent < query->requests.count &&
            query->ages.sent - query->ages.taken < SEARCHES_AT_ONCE;
          query->ages.sent++)

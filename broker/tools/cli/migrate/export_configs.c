@@ -198,6 +198,8 @@ const char *export_config_fault(const struct image *image, int32_t type, const c
         return "Kafka cannot protect one topic from deletion";
     if (type == RESOURCE_GROUP && is_share_wait_config(str_of(key)))
         return "Kafka has no back-off and no delay, so it delivers waiting records at once";
+    if (type == RESOURCE_GROUP && strcmp(key, SHARE_MEMBER_RECORDS) == 0)
+        return "Kafka leaves it to the client how many records a member holds";
     if (is_table_config(key))
         return "Kafka writes no tables; the files of existing ones stay";
     if (strcmp(key, DELETED_RETENTION) == 0)

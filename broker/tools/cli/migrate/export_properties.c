@@ -7,6 +7,8 @@
 #include "broker/tools/cli/migrate/export_snapshot.h"
 #include "common/minmax.h"
 
+#include <stdlib.h>
+
 const char *export_property(const struct export_properties *properties, const char *key)
 {
     return map_get_str(&properties->lines, str_of(key));
@@ -117,12 +119,30 @@ static void check_group_limits(struct export_properties *properties, const char 
         adjust(properties, max, value, key);
 }
 
+/* Cairn's default allows longer locks than Kafka's. */
+static void allow_long_locks(struct export_properties *properties)
+{
+    enum { KAFKA_LOCK_MS_MAX = 60000 };
+    static const char max[] = "group.share.max.record.lock.duration.ms";
+    int64_t longest = config_int(properties->config, "group.share.record.lock.duration.ms");
+    const struct config_set *set;
+
+    for (size_t at = 0; map_next(&properties->state->image->configs, &at, &set);) {
+        const char *own = map_get_str(&set->values, STR("share.record.lock.duration.ms"));
+        if (set->type == RESOURCE_GROUP && own)
+            longest = max_of(longest, (int64_t)strtoll(own, NULL, 10));
+    }
+    if (longest > KAFKA_LOCK_MS_MAX && !config_given(properties->config, max))
+        set_number(properties, max, longest);
+}
+
 static void check_groups(struct export_properties *properties)
 {
     static const char *const kinds[] = {"consumer", "share", "streams"};
     static const char *const names[] = {"session.timeout.ms",      "heartbeat.interval.ms",
                                         "assignment.interval.ms",  "delivery.count.limit",
                                         "record.lock.duration.ms", "partition.max.record.locks"};
+    allow_long_locks(properties);
     for (size_t i = 0; i < countof(kinds); i++) {
         const char *session = arena_printf(&properties->arena, "group.%s.%s", kinds[i], names[0]).data;
         const char *heartbeat = arena_printf(&properties->arena, "group.%s.%s", kinds[i], names[1]).data;
