@@ -94,7 +94,7 @@ struct wire_api {
  * Cairn's own APIs follow Kafka's in the table. On the wire their keys begin at WIRE_PRIVATE_KEY, far from
  * any that Kafka will use, and ApiVersions does not list them.
  */
-enum { WIRE_KAFKA_API_COUNT = 95, WIRE_API_COUNT = 112, WIRE_PRIVATE_KEY = 31000 };
+enum { WIRE_KAFKA_API_COUNT = 95, WIRE_API_COUNT = 114, WIRE_PRIVATE_KEY = 31000 };
 
 /* From the table's number to the key on the wire, and back. */
 static inline int16_t wire_key_swap(int16_t key)

@@ -10,6 +10,7 @@
 #include "broker/core/cluster/access_rules.h"
 #include "broker/core/cluster/identity.h"
 #include "broker/core/cluster/limits.h"
+#include "broker/core/cluster/removed_users.h"
 #include "broker/core/cluster/stored_configs.h"
 #include "broker/core/quorum/snapshot_assigned.h"
 #include "broker/core/replica/strays.h"
@@ -217,8 +218,10 @@ static void apply_paused(struct node *node, const struct meta_record *record)
     note_keys(node, record);
     if (concerns_rules)
         note_rules(node, record, had_report);
-    if (node->runtime.published || only_controls(node))
+    if (node->runtime.published || only_controls(node)) {
         stored_configs_on_record(&node->view, record);
+        removed_users_on_record(&node->view, &node->server, record);
+    }
     if (only_controls(node) && record->type == META_CONFIG && record->config.type == RESOURCE_BROKER)
         limits_apply(&node->view, &node->server);
     if (node->runtime.published)
@@ -270,8 +273,10 @@ void node_adopt(struct node *node, struct image *image)
     if (image->cluster_id)
         node_join_cluster(&node->log_dirs, &node->replicas);
     dirs_note_cordons(&node->registration);
-    if (node->runtime.published || only_controls(node))
+    if (node->runtime.published || only_controls(node)) {
         stored_configs_log_all(&node->view);
+        removed_users_on_snapshot(&node->view, &node->server, old);
+    }
     if (only_controls(node))
         limits_apply(&node->view, &node->server);
     if (node->runtime.published) {

@@ -20,6 +20,7 @@ and the report says where the time went.
     W=undelete  the time of an undelete of 100 partitions, with some data and with ten times as much (undelete.py)
     W=tables    the CPU time, memory and delay of Iceberg tables, and a producer's p99 beside one (iceberg.py)
     W=queues    back-off and delayed delivery with three clients: an outage, rates, lateness and failovers (queues.py)
+    W=connections  the longest iteration of each event loop while 10,000 connections are listed (connections.py)
     W=limits    the limits on wall time of the integration tests (limits.py)
     W=scaling   each thread's share of the CPU time, and one core against two (scaling.py); also W=threads, W=shards
     W=apps      transactions, share groups, commits, logins and a Java application, at 1, 4 and 16 loops (apps.py)
@@ -42,6 +43,7 @@ import append  # noqa: E402
 import apps  # noqa: E402
 import backup  # noqa: E402
 import charts  # noqa: E402
+import connections  # noqa: E402
 import durable  # noqa: E402
 import growth  # noqa: E402
 import heal  # noqa: E402
@@ -172,6 +174,7 @@ def main():
     tables.update(apps=apps.main, latency=latency.main, append=append.main, heal=heal.main, backup=backup.main)
     tables["import"] = importing.main
     tables["tables"] = iceberg.main
+    tables["connections"] = connections.main
     tables["durable"] = durable.main
     tables["breadth"] = breadth.main
     tables.update(tiered.TABLES, large=large.main, tail=tail.main, undelete=undelete.main, queues=queues.main)

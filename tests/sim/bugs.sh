@@ -70,7 +70,7 @@ for bug; do
     [[ -z $FEATURES || $FEATURES = *ordinary* ]] || FEATURES+=,-ordinary
     [[ -z $FEATURES || $FEATURES = *durable* ]] || FEATURES+=,-durable
     # The others would change the schedules of the seeds in tests/sim/bug_seeds.
-    for feature in busy-topics group-admin interrupted-commits rare-paths broken-logs lost-tails rewritten-batches guards upserts table-schemas; do
+    for feature in busy-topics group-admin interrupted-commits rare-paths broken-logs lost-tails rewritten-batches guards upserts table-schemas closed-connections; do
         [[ -z $FEATURES || $FEATURES = *$feature* ]] || FEATURES+=,-$feature
     done
     if [ -n "$FEATURES" ]; then export FEATURES; else unset FEATURES; fi

@@ -76,6 +76,7 @@ static const struct {
     [WITH_GUARDS] = {"guards", 50, BIT(RARE_PATHS)},
     [WITH_UPSERTS] = {"upserts", 50, BIT(TABLES)},
     [WITH_TABLE_SCHEMAS] = {"table-schemas", 50, BIT(TABLES)},
+    [WITH_CLOSED_CONNECTIONS] = {"closed-connections", 15, 0},
 };
 
 /* These features only make others meet, which by their own chances would seldom be in one seed. */
@@ -126,6 +127,7 @@ static const uint64_t chosen_streams[SIM_FEATURES] = {
     [WITH_GUARDS] = 0x7a7e00b,
     [WITH_UPSERTS] = 0x7ab1e001,
     [WITH_TABLE_SCHEMAS] = 0x7ab1e002,
+    [WITH_CLOSED_CONNECTIONS] = 0xc105ed,
 };
 
 static uint64_t with_whole(int feature)

@@ -74,6 +74,7 @@ enum sim_feature {
     WITH_GUARDS,
     WITH_UPSERTS,
     WITH_TABLE_SCHEMAS,
+    WITH_CLOSED_CONNECTIONS,
     SIM_FEATURES,
 };
 

@@ -171,9 +171,9 @@ static void note_run(struct listed *listed, bool good, uint64_t hash)
 /* Many stored seeds would draw these, and lose the schedule that they are stored for. */
 static void leave_out_unnamed(struct listed *listed)
 {
-    static const char *const names[] = {"busy-topics", "group-admin",  "interrupted-commits", "rare-paths",
-                                        "broken-logs", "lost-tails",   "rewritten-batches",   "guards",
-                                        "upserts",     "table-schemas"};
+    static const char *const names[] = {"busy-topics", "group-admin",   "interrupted-commits", "rare-paths",
+                                        "broken-logs", "lost-tails",    "rewritten-batches",   "guards",
+                                        "upserts",     "table-schemas", "closed-connections"};
 
     for (size_t i = 0; i < countof(names) && (listed->trial.seed & SEED_MIXED); i++) {
         size_t size = strlen(listed->features);

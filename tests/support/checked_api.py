@@ -15,7 +15,7 @@ TYPES = {"object": dict, "array": list, "string": str, "integer": int, "number":
 @functools.cache
 def fragments() -> dict[str, Any]:
     parts = [json.loads(pathlib.Path(ROOT, "broker/front/http/openapi", name).read_text())
-             for name in ("balancer.json", "cluster.json", "configs.json", "deleted_topics.json", "groups.json", "tables.json")]
+             for name in ("balancer.json", "cluster.json", "configs.json", "connections.json", "deleted_topics.json", "groups.json", "tables.json")]
     return {key: {name: value for part in parts for name, value in part[key].items()} for key in ("paths", "schemas")}
 
 

@@ -117,6 +117,7 @@ SEEN_BY = {
     "http/routes": HTTP,
     "api/common": COMPONENTS,
     **dict.fromkeys(FAMILIES.split(), COMPONENTS | folders("api/common")),
+    "api/admin": COMPONENTS | folders("api/common operations"),
     "api": COMPONENTS | folders("api/common") | folders(FAMILIES),
 
     "node": COMPONENTS | folders("api api/common backup checkpoint health http http/metrics http/registry http/routes "

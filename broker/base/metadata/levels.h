@@ -41,6 +41,9 @@ static inline bool image_checks_nodes(const struct image *image)
  */
 enum { CAIRN_JOURNAL = 9 };
 
+/* A broker that supports this level has DescribeConnections and CloseConnections. */
+enum { CAIRN_CONNECTIONS = CAIRN_JOURNAL };
+
 bool broker_supports_level(const struct meta_broker *broker, int32_t level);
 
 /* Whether all registered brokers do. Controllers that are not brokers are not examined. */

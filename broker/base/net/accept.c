@@ -18,7 +18,7 @@ void server_make_room(struct server *server)
 {
     for (struct conn *conn;
          admission_is_crowded(&server->admission) && (conn = server_idlest_client(server));)
-        conn_close(conn);
+        conn_close_for(conn, "too many connections");
 }
 
 static void begin_visit(struct conn *newcomer)
@@ -32,7 +32,7 @@ static void begin_visit(struct conn *newcomer)
             log_event(server->logger, LOG_WARN, "net",
                       "closing the oldest connection: too many connections on the controller listener",
                       "peer=%s", conn->peer);
-        conn_close(conn);
+        conn_close_for(conn, "too many connections");
     }
 }
 
@@ -75,6 +75,8 @@ void server_accept(struct server *server, struct socket *socket, int listener, b
     conn->port = socket->port;
     conn->peer = mem_copy_text(peer, strlen(peer));
     conn->local = mem_copy_text(local, strlen(local));
+    activity_begin(&conn->activity, now);
+    roll_add(&server->roll, conn);
     list_init(&conn->requests);
     list_push(&server->conns, &conn->link);
     server->open_conns[listener]++;

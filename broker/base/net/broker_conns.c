@@ -110,7 +110,7 @@ static void settle_one(struct conn *conn)
     if (admission_address_is_full(admission, str_of(conn->peer))) {
         if (waits) {
             server_log_crowded_address(server, conn->peer);
-            conn_close(conn);
+            conn_close_for(conn, "too many connections");
         }
         return;
     }

@@ -323,7 +323,7 @@ static void look_around(struct timer *timer)
                 log_event(server->logger, LOG_WARN, "net",
                           "closing a stalled connection: request memory is low (queued.max.request.bytes)",
                           "peer=%s bytes=%zu", conn->peer, conn->counted_bytes);
-            conn_close(conn);
+            conn_close_for(conn, "request memory is low");
         }
         conn->seen_moved = conn->stream.moved;
     }

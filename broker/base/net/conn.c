@@ -26,6 +26,7 @@ void server_init(struct server *server, struct env *env, struct timers *timers, 
     list_init(&server->conns);
     list_init(&server->gathered);
     list_init(&server->dead);
+    roll_init(&server->roll);
     migration_init(server);
     local_calls_init(server);
     broker_conns_init(server);
@@ -89,9 +90,11 @@ int64_t conn_note_use(struct conn *conn)
 
 void conn_throttle(struct conn *conn, int64_t ms)
 {
-    int64_t end = env_now(conn->server->env) + ms;
+    int64_t now = env_now(conn->server->env), end = now + ms;
     if (ms <= 0 || !conn->stream.socket || (timer_is_set(&conn->pause) && conn->pause.at_ms >= end))
         return;
+    int64_t begin = timer_is_set(&conn->pause) ? max_of(conn->pause.at_ms, now) : now;
+    conn->activity.current[COUNTER_THROTTLED_MS] += end - begin;
     timer_set(conn->server->timers, &conn->pause, end);
     conn_update_pause(conn);
 }
@@ -266,6 +269,7 @@ void conn_close(struct conn *conn)
     if (!conn->stream.socket)
         return;
     struct server *server = conn->server;
+    conn->activity.closed_ms = env_now(server->env);
     stream_close(&conn->stream);
     list_unlink(&conn->gathered);
     list_unlink(&conn->line);
@@ -290,6 +294,13 @@ void conn_close(struct conn *conn)
     }
     conn_set_home(conn, CONTROL_LOOP);
     conn_bury(conn);
+}
+
+void conn_close_for(struct conn *conn, const char *reason)
+{
+    if (conn->stream.socket)
+        activity_note_end(&conn->activity, reason);
+    conn_close(conn);
 }
 
 void conn_bury(struct conn *conn)
@@ -318,21 +329,10 @@ void server_reap(struct server *server)
     list_each_safe(&server->dead, link) {
         struct conn *conn = (struct conn *)(void *)link;
         list_unlink(link);
-        if (server->loop && server->loop->number != CONTROL_LOOP) {
+        if (server->loop && server->loop->number != CONTROL_LOOP)
             conn_hand_back(conn);
-            continue;
-        }
-        mem_free(conn->peer);
-        mem_free(conn->local);
-        mem_free(conn->user);
-        mem_free(conn->acts_as);
-        mem_free(conn->acts_from);
-        mem_free(conn->acts_via);
-        mem_free(conn->software);
-        mem_free(conn->software_version);
-        sasl_free(conn->sasl);
-        sender_status_unref(conn->status);
-        mem_free(conn);
+        else
+            roll_keep(&server->roll, conn);
     }
 }
 
@@ -348,11 +348,14 @@ struct str request_user(const struct request *request)
     return request->envelope ? request->envelope->user : conn_user(request->conn);
 }
 
+struct str conn_host(const struct conn *conn)
+{
+    return conn ? str_of(conn->acts_from ? conn->acts_from : conn->peer) : STR("");
+}
+
 struct str request_host(const struct request *request)
 {
-    if (!request->envelope && request->conn && request->conn->acts_from)
-        return str_of(request->conn->acts_from);
-    return request->envelope ? request->envelope->host : str_of(request->conn ? request->conn->peer : "");
+    return request->envelope ? request->envelope->host : conn_host(request->conn);
 }
 
 struct str request_via(const struct request *request)
@@ -376,9 +379,7 @@ void conn_set_software(struct conn *conn, struct str name, struct str version)
 
 void conn_set_user(struct conn *conn, struct str name)
 {
-    char *user = mem_alloc((size_t)name.size + 1);
-    memcpy(user, name.data, (size_t)name.size);
-    user[name.size] = '\0';
+    char *user = mem_copy_text(name.data, (size_t)name.size);
     mem_free(conn->user);
     conn->user = user;
     log_event(conn->server->logger, LOG_DEBUG, "net", "client successfully authenticated",
@@ -390,6 +391,7 @@ void server_close_all(struct server *server)
     list_each_safe(&server->conns, link)
         conn_close((struct conn *)(void *)link);
     server_reap(server);
+    roll_free(&server->roll);
     map_free(&server->senders);
     timer_cancel(server->timers, &server->idle_timer);
     timer_cancel(server->timers, &server->admission_timer);
@@ -420,6 +422,7 @@ bool server_drops(struct server *server, enum dropped why)
 /* In words that help: these lines are read in panic. */
 static void complain(struct conn *conn, enum dropped why, const char *what, int32_t size)
 {
+    activity_note_end(&conn->activity, why == DROPPED_MEMORY ? "request memory is low" : "invalid request");
     if (server_drops(conn->server, why))
         log_event(conn->server->logger, LOG_WARN, "net", what, "peer=%s size=%d", conn->peer, size);
 }
@@ -453,6 +456,7 @@ static void on_end(struct stream *stream, enum err why, int32_t size)
     } else if (why == ERR_SCARCE) {
         complain(conn, DROPPED_MEMORY, "closing a connection: not enough memory for its request", size);
     }
+    activity_note_end(&conn->activity, "closed by the client or the network");
     if (why == ERR_CLOSED)
         conn_close_behind_writes(conn);
     else
@@ -501,7 +505,7 @@ static void handle_with_checks(struct request *request, const struct sender *sen
     conn_handle(request);
     if (conn->standing == CONN_PENDING && must_prove) {
         server_log_crowded_address(conn->server, conn->peer);
-        conn_close(conn);
+        conn_close_for(conn, "too many connections");
     }
 }
 
@@ -536,6 +540,7 @@ static void on_frame(struct stream *stream, struct frame *frame)
         request_abort(request);
         return;
     }
+    activity_note_request(&conn->activity, request->client_id, conn->used_ms);
     if (sender.id || conn->sender.id || conn->standing == CONN_PENDING)
         handle_with_checks(request, &sender);
     else

@@ -13,10 +13,12 @@
 #define BROKER_NET_CONN_H
 
 #include "broker/base/loop/loops.h"
+#include "broker/base/net/activity.h"
 #include "broker/base/net/admission.h"
 #include "broker/base/net/audit.h"
 #include "broker/base/net/broker_conns.h"
 #include "broker/base/net/budget.h"
+#include "broker/base/net/roll.h"
 #include "broker/base/net/senders.h"
 #include "broker/base/net/stream.h"
 #include "broker/base/net/turns.h"
@@ -58,8 +60,8 @@ struct local_calls {     /* See local_call.h. */
 /* Where a connection's requests come from. The last two have no socket: see local_call.h. */
 enum conn_origin { ORIGIN_SOCKET, ORIGIN_LOOP, ORIGIN_NODE };
 
-/* All connections of one event loop. Only that of the control loop uses `senders`, `admission` and
- * `broker_conns`. */
+/* All connections of one event loop. Only that of the control loop uses `senders`, `roll`,
+ * `admission` and `broker_conns`. */
 struct server {
     struct env *env;
     struct loop *loop;      /* NULL: there are no others. */
@@ -84,6 +86,7 @@ struct server {
     int handshake_loop; /* The data loop that got the last TLS handshake. */
     struct map senders; /* Their ids -> the conn that counts. */
     uint64_t accepted;  /* So many connections. */
+    struct roll roll;
     struct admission admission;
     struct broker_conns broker_conns;
     struct list visitors[ADMISSION_LISTENERS_MAX]; /* Of controllers: who may be no node, oldest first. */
@@ -123,7 +126,7 @@ struct migration { /* See migration.h. */
 };
 
 struct conn {
-    struct list link; /* First: in server->conns or dead. */
+    struct list link; /* First: in server->conns or dead, or among the roll's closed ones. */
     struct server *server;
     struct stream stream;
     uint64_t number;                   /* No other of this process has had it; from 1 on. */
@@ -170,6 +173,8 @@ struct conn {
     enum conn_origin origin;
     struct sender_status *status; /* NULL: it is not a node's. */
     uint64_t share_loops;         /* Bit N - 1: it has opened a share session on data loop N. */
+    struct activity activity;
+    struct roll_entry entry;
 };
 
 /* Of a request that a broker passes on for a client (KIP-590). */
@@ -233,6 +238,7 @@ static inline bool server_has_waiting(const struct server *server) /* Is there m
 
 void conn_open(struct conn *conn, struct socket *socket); /* For server_accept(). */
 void conn_close(struct conn *conn);
+void conn_close_for(struct conn *conn, const char *reason); /* The reason is a constant, for operators. */
 void conn_bury(struct conn *conn); /* It is closed: conn->server is done with it at the end of the turn. */
 void conn_handle(struct request *request); /* Hands the latest request of a connection to on_request(). */
 bool conn_is_unproved(const struct conn *conn); /* It has yet to give a password. */
@@ -240,6 +246,7 @@ bool conn_is_free(const struct conn *conn);     /* Of a controller, or of broker
 /* The name of Kafka's principal, of the type User, that the other side has proved to be; else ANONYMOUS, as
  * for a connection that has gone (NULL). The text lives as long as the connection. */
 struct str conn_user(const struct conn *conn);
+struct str conn_host(const struct conn *conn); /* The address of that user. */
 void conn_set_user(struct conn *conn, struct str name);
 /* Who has sent it, and from where, even if somebody else has passed it on. */
 struct str request_user(const struct request *request);

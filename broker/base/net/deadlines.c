@@ -46,7 +46,7 @@ static void on_deadline(struct timer *timer)
                 ? "closing a connection: SASL authentication timed out (socket.connection.setup.timeout.ms)"
                 : "closing a connection: timed out waiting for the rest of a request",
             "peer=%s", conn->peer);
-    conn_close(conn);
+    conn_close_for(conn, unproved ? "login timed out" : "incomplete request timed out");
 }
 
 void deadline_for_login(struct conn *conn)
@@ -96,7 +96,7 @@ static void check_idle(struct timer *timer)
             conn_note_use(conn);
         } else {
             server->dropped[DROPPED_IDLE]++;
-            conn_close(conn);
+            conn_close_for(conn, "idle (connections.max.idle.ms)");
         }
     }
     timer_set(server->timers, timer, next);

@@ -200,7 +200,7 @@ void conn_close_anywhere(struct server *control, struct conn *conn)
     conn->broker_id = -1;
     sender_status_end(conn->status);
     __atomic_store_n(&conn->migration.superseded, true, __ATOMIC_SEQ_CST);
-    int loop = __atomic_load_n(&conn->migration.loop, __ATOMIC_SEQ_CST);
+    int loop = conn_loop(conn);
     if (loop != CONTROL_LOOP) {
         struct closing *closing = mem_alloc(sizeof *closing);
         *closing =
@@ -211,12 +211,28 @@ void conn_close_anywhere(struct server *control, struct conn *conn)
     }
 }
 
+bool conn_is_ending(const struct conn *conn)
+{
+    return !conn->stream.socket || __atomic_load_n(&conn->migration.superseded, __ATOMIC_SEQ_CST);
+}
+
+void conn_close_or_cancel(struct conn *conn, const char *reason)
+{
+    if (!conn->migration.in_transit) {
+        conn_close_for(conn, reason);
+        return;
+    }
+
+    activity_note_end(&conn->activity, reason);
+    __atomic_store_n(&conn->migration.superseded, true, __ATOMIC_SEQ_CST);
+}
+
 static void close_conns_of(struct server *server, int listener)
 {
     list_each_safe(&server->conns, link) {
         struct conn *conn = container_of(link, struct conn, link);
         if (conn->listener == listener)
-            conn_close(conn);
+            conn_close_for(conn, "its listener was closed");
     }
 }
 

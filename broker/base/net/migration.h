@@ -1,9 +1,10 @@
 /*
  * migration.h - a connection moves to the event loop that has to handle its next request.
  *
- * Every connection begins on the control loop, which counts it (admission.h) and frees it in the end. It
- * moves when all earlier requests are answered and the responses are sent, and takes the one request along.
- * Nothing is read from it meanwhile. Kafka too handles the requests of a connection one after the other.
+ * Every connection begins on the control loop, which counts it (admission.h) and keeps it in the end
+ * (roll.h). It moves when all earlier requests are answered and the responses are sent, and takes the one
+ * request along. Nothing is read from it meanwhile. Kafka too handles the requests of a connection one after
+ * the other.
  *
  * It moves without a request in two cases. A TLS handshake is handed to a data loop. And a connection that
  * has no work for its data loop returns to the control loop, where no slow write can hold it up.
@@ -36,6 +37,15 @@ void conn_set_home(struct conn *conn, int loop);
 /* On the control loop, for a connection that may be on any loop, or closed already. It does not wait for that
  * loop. */
 void conn_close_anywhere(struct server *control, struct conn *conn);
+/* The loop that may use it: where it is, or where it is going. Any loop may ask. */
+static inline int conn_loop(const struct conn *conn)
+{
+    return __atomic_load_n(&conn->migration.loop, __ATOMIC_SEQ_CST);
+}
+
+/* These two are for that loop. One in transit is closed on arrival, and its request is not handled. */
+void conn_close_or_cancel(struct conn *conn, const char *reason);
+bool conn_is_ending(const struct conn *conn); /* It is closed, or will be when it arrives. */
 /* On the control loop: closes the connections of a listener on all loops, those in transit on arrival. */
 void server_close_listener(struct server *control, int listener);
 /* A connection was closed on a data loop, which is done with it. */

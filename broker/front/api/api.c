@@ -8,6 +8,7 @@
 #include "broker/core/quorum/quorum.h"
 #include "broker/front/api/apis.h"
 #include "broker/front/api/common/access.h"
+#include "broker/front/api/common/client_activity.h"
 #include "broker/front/api/common/envelope.h"
 #include "broker/front/api/common/quotas.h"
 #include "broker/front/api/coordinator_routes.h"
@@ -45,6 +46,8 @@ static const struct api *find_api(int16_t key)
 static void complain(struct request *request, const char *what)
 {
     struct server *server = request->server;
+    if (request->conn && !request->envelope)
+        activity_note_end(&request->conn->activity, "invalid request");
     if (server_drops(server, DROPPED_GARBAGE))
         log_event(server->logger, LOG_WARN, "api", what, "api=%d version=%d peer=%s client=\"%.*s\"",
                   request->key, request->version, request->conn ? request->conn->peer : "gone",
@@ -205,6 +208,7 @@ static void admit(struct apis *all, const struct api *api, struct request *reque
         request_turn_down(request, KE_INVALID_REQUEST);
         return;
     }
+    client_activity_on_request(request);
     if (tokens_refuse(request))
         return;
     if (audit_is_on(&request->server->audit) && request_awaits_audit(request, admit_after_audit))

@@ -5,6 +5,7 @@
 #include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/partition.h"
 #include "broker/front/api/common/auto_topics.h"
+#include "broker/front/api/common/client_activity.h"
 #include "broker/front/api/common/envelope.h"
 #include "broker/front/api/common/first_topics.h"
 #include "broker/front/api/common/quotas.h"
@@ -18,6 +19,12 @@ static void on_open(struct conn *conn)
     struct apis *all = container_of(conn->server->owner, struct apis, common);
     sasl_greet(&all->security, conn);
     throttle_connection(&all->common, conn);
+}
+
+static void on_reply(struct request *request, void *response)
+{
+    throttle_reply(request, response);
+    client_activity_on_response(request, response);
 }
 
 static void wire_families(struct apis *all, const struct api_parts *parts)
@@ -98,11 +105,12 @@ struct apis *api_new_for_loop(const struct api_parts *parts)
     wire_families(all, parts);
     list_init(&all->common.seekers);
     list_init(&all->common.retries);
+    list_init(&all->admin.walks);
     quotas_init(&all->common.quotas, parts->runtime->config);
     parts->server->owner = &all->common;
     parts->server->must_wait = api_must_wait;
     parts->server->on_request = api_on_request;
-    parts->server->on_reply = throttle_reply;
+    parts->server->on_reply = on_reply;
     parts->server->route_own_call = coordinator_route_own_call;
     parts->server->loop->api = &all->common;
     all->common.meters = parts->server->loop->loops->control.api->meters;
@@ -147,6 +155,7 @@ void api_close(struct apis *all)
 {
     id_checks_close(all->produce.id_checks);
     api_close_loop(all);
+    connection_walks_abort(&all->admin);
     record_searches_free(&all->fetch);
     metadata_free(&all->metadata);
     retries_free(&all->common);

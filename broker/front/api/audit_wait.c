@@ -55,6 +55,7 @@ static enum audit_kind kind_of(const struct request *request)
     case API_ALTER_BALANCER:
     case API_ALTER_DELETED_TOPIC:
     case API_DROP_TABLE:
+    case API_CLOSE_CONNECTIONS:
     case API_ALTER_MIRROR: return AUDIT_CHANGE;
     case API_CREATE_TOPICS: return sets_configs(request->body) ? AUDIT_CHANGE : AUDIT_KINDS;
     case API_SCHEMA_REGISTRY: return may_change_schemas(request->body) ? AUDIT_CHANGE : AUDIT_KINDS;

@@ -120,6 +120,8 @@
     ROW(API_UPDATE_TABLE, 0, 0, 0, ON_CONTROLLER, handle_update_table, &all->controller)                     \
     ROW(API_DROP_TABLE, 0, 0, 0, ON_BOTH, handle_drop_table, &all->controller)                               \
     ROW(API_DESCRIBE_TABLES, 0, 0, 0, ON_BROKER, handle_describe_tables, &all->admin)                        \
+    ROW(API_DESCRIBE_CONNECTIONS, 0, 0, 0, ON_BROKER, handle_describe_connections, &all->admin)              \
+    ROW(API_CLOSE_CONNECTIONS, 0, 0, 0, ON_BROKER, handle_close_connections, &all->admin)                    \
     ROW(API_COMMIT_MIRROR_OFFSETS, 0, 0, 0, ON_BROKER, handle_commit_mirror_offsets, &all->group)            \
     ROW(API_DESCRIBE_MIRRORS, 0, 0, 0, ON_BROKER, handle_describe_mirrors, &all->admin)                      \
     ROW(API_DESCRIBE_NODE, 0, 0, 0, ON_BROKER, handle_describe_node, &all->admin)                            \

@@ -5,6 +5,7 @@ import { backupPage } from "./pages/backup.js";
 import { balancerPage } from "./pages/balancer.js";
 import { brokerPage } from "./pages/broker.js";
 import { brokersPage } from "./pages/brokers.js";
+import { connectionsPage } from "./pages/connections.js";
 import { doctorPage } from "./pages/doctor.js";
 import { failoversPage } from "./pages/failovers.js";
 import { groupPage } from "./pages/group.js";
@@ -44,6 +45,7 @@ const FULL = [
     { path: "schemas", label: "Schemas", icon: "schemas", page: schemasPage, itemPage: subjectPage },
     { path: "tables", label: "Tables", icon: "tables", page: tablesPage, itemPage: tablePage },
     { heading: "Operations", path: "failovers", label: "Failovers", icon: "failovers", page: failoversPage },
+    { path: "connections", label: "Connections", icon: "connections", page: connectionsPage },
     { path: "doctor", label: "Doctor", icon: "doctor", page: doctorPage },
     { path: "balancer", label: "Balancer", icon: "balancer", page: balancerPage },
     { path: "reassignments", label: "Reassignments", icon: "reassignments", page: reassignmentsPage },

@@ -71,6 +71,8 @@ int cli_table_list(const struct args *args);
 int cli_table_describe(const struct args *args);
 int cli_table_drop(const struct args *args);
 int cli_clients(const struct args *args);
+int cli_connection_list(const struct args *args);
+int cli_connection_close(const struct args *args);
 int cli_config_list(const struct args *args);
 int cli_config_get(const struct args *args);
 int cli_config_set(const struct args *args);

@@ -1,5 +1,6 @@
 /* topics.c - `cairn topic create|list|describe|add-partitions|offsets|delete`. */
 #include "broker/front/operations/topics.h"
+#include "broker/tools/cli/ask_connections.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/deleted_topics.h"
@@ -245,6 +246,20 @@ static void warn_of_internal(const struct args *args)
     }
 }
 
+static void warn_of_clients(const struct args *args)
+{
+    struct str *names = mem_alloc(((size_t)args->argc + 1) * sizeof *names);
+    int32_t count = 0;
+    const char *name = NULL;
+    for (int at = 0; (name = arg_operand(args, &at));)
+        names[count++] = str_of(name);
+
+    struct client *client = client_open(args);
+    connections_warn_of_clients(client, names, count);
+    client_close(client);
+    mem_free(names);
+}
+
 int cli_topic_delete(const struct args *args)
 {
     warn_of_internal(args);
@@ -253,6 +268,8 @@ int cli_topic_delete(const struct args *args)
         fputs("cairn: --id names a deleted topic, so it needs --permanent\n", stderr);
         return 2;
     }
+    if (!has_id)
+        warn_of_clients(args);
     if (arg_flag(args, "--permanent") && (has_id || cli_cluster_keeps_topics(args)))
         return cli_topic_delete_permanently(args);
 

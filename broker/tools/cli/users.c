@@ -1,5 +1,7 @@
 /* users.c - `cairn user add|list|remove`: who can come by listeners with SASL/SCRAM. */
 #include "broker/front/operations/users.h"
+#include "broker/base/net/login.h"
+#include "broker/tools/cli/ask_connections.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/table.h"
@@ -42,20 +44,25 @@ static int change(const struct args *args, struct str password)
     struct table table = table_of(args, "user mechanism");
     result results[USER_MECHANISMS];
     int16_t errors[USER_MECHANISMS];
-    int at = 0, count = 0;
+    int at = 0, count = 0, changed = 0;
     struct str user = str_of(arg_operand(args, &at));
+
+    /* A user who removes itself cannot send anything after its last credential has gone. */
+    bool is_self = client->login && str_is(user, client->login->user);
+    const struct describe_user_scram_credentials_response *existing = NULL;
+    if (plan.count > 1 && (password.size >= 0 || is_self))
+        existing = client_must_ask(client, ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
+                                   users_describe_request(&arena, user), &arena);
 
     for (int i = 0; i < plan.count && (i == 0 || !errors[0] || errors[0] == KE_RESOURCE_NOT_FOUND); i++) {
         struct user_credential *credential = &plan.credentials[i];
-        if (i > 0 && password.size >= 0 &&
-            !users_may_have(client_must_ask(client, ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
-                                            users_describe_request(&arena, user), &arena),
-                            credential->mechanism))
+        if (i > 0 && existing && !users_may_have(existing, credential->mechanism))
             continue;
 
         results[count] = alter(client, &arena, user, credential, password);
         errors[count] = results[count].error_code;
         if (!errors[count++]) {
+            changed |= 1 << credential->mechanism;
             table_text(&table, user);
             table_text(&table, str_of(sasl_names[credential->mechanism]));
         }
@@ -63,6 +70,8 @@ static int change(const struct args *args, struct str password)
 
     const result *deciding = &results[users_deciding_result(errors, count)];
     int status = client_complain("user", user, deciding->error_code, deciding->error_message);
+    if (!status && password.size < 0 && !is_self)
+        status = connections_await_removal(client, user, changed);
     table_print_if_json(&table);
     arena_free(&arena);
     client_close(client);

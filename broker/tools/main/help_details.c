@@ -48,6 +48,14 @@
     "--default-user\tOf each user that has none of its own\n"           \
     "--default-client-id\tOf each client id that has none of its own\n" \
     "--default-ip\tOf each address that has none of its own\n"
+#define HELP_CONNECTIONS                                               \
+    "--user NAME\tOnly those of this user\n"                           \
+    "--client-id ID\tOnly those with this client.id\n"                 \
+    "--address ADDRESS\tOnly those from this IP address or subnet\n"   \
+    "--topic TOPIC\tOnly those that have written or read this topic\n" \
+    "--group GROUP\tOnly those that have last named this group\n"      \
+    "--listener NAME\tOnly those on this listener\n"                   \
+    "--broker ID\tOnly those to this broker\n"
 #define HELP_MECHANISM "--mechanism M\tSCRAM-SHA-256 or SCRAM-SHA-512\n"
 
 #define HELP_MIRROR                                                                      \
@@ -253,6 +261,15 @@ static const struct help_details details[] = {
      "with '*'.",
      HELP_RESOURCES HELP_ACL_ENTRY, "cairn acl add alice read --topic orders --group billing\n"},
     {"acl remove", NULL, HELP_RESOURCES HELP_ACL_ENTRY, "cairn acl remove alice read --topic orders\n"},
+    {"connection list", NULL,
+     HELP_CONNECTIONS "--by FIELD\tAdd them up by user, client-id, address or software\n"
+                      "--closed\tAlso the last 1,000 that have ended on each broker\n"
+                      "--nodes\tAlso those between nodes\n"
+                      "--long\tShow all fields; one that ends in _1m is of the last minute\n"
+                      "--limit N\tShow at most N rows (default: 1000)\n",
+     "cairn connection list --topic orders\n"},
+    {"connection close", NULL, HELP_CONNECTIONS "--yes\tDo not ask on a terminal\n",
+     "cairn connection close --user alice\n"},
     {"clients", NULL, "", "cairn clients -o json\n"},
     {"txn list", NULL, "", "cairn txn list\n"},
     {"txn describe", NULL, "", "cairn txn describe orders\n"},

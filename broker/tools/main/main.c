@@ -15,6 +15,9 @@
     "[--user NAME] [--client-id ID] [--ip ADDRESS] [--default-user] [--default-client-id] [--default-ip]"
 #define WHOSE_SETTINGS "[--topic TOPIC] [--group GROUP] [--broker ID] [--all-brokers]"
 
+#define WHICH_CONNECTIONS                                                                         \
+    "[ID...] [--user NAME] [--client-id ID] [--address ADDRESS] [--topic TOPIC] [--group GROUP] " \
+    "[--listener NAME] [--broker ID]"
 #define OF_WHAT "[--topic NAME]... [--group NAME]... [--transaction ID]... [--cluster] [--prefix]"
 
 #define MIRROR_SETTINGS                                                                               \
@@ -115,7 +118,8 @@ const struct command commands[] = {
     {"user add", cli_user_add, "NAME [--mechanism M]",
      "Create or update a user's SCRAM credentials; the password is the first line of standard input"},
     {"user list", cli_user_list, "", "List users that have SCRAM credentials"},
-    {"user remove", cli_user_remove, "NAME [--mechanism M]", "Delete a user's SCRAM credentials"},
+    {"user remove", cli_user_remove, "NAME [--mechanism M]",
+     "Delete a user's SCRAM credentials, and close its connections"},
     {"quota set", cli_quota_set, "KEY=VALUE... " WHOSE_QUOTA,
      "Set quotas of a user, a client id, both, or an address"},
     {"quota list", cli_quota_list, "", "List the quotas, each with its present use on all brokers"},
@@ -147,6 +151,11 @@ const struct command commands[] = {
     {"acl remove", cli_acl_remove, "USER [OPERATION...] " OF_WHAT " [--host ADDRESS]... [--deny]",
      "Delete and print the ACLs that match the arguments of `acl add`; an omitted argument matches any "
      "value"},
+    {"connection list", cli_connection_list,
+     WHICH_CONNECTIONS " [--by FIELD] [--closed] [--nodes] [--long] [--limit N]",
+     "List the connections of clients with their topics and traffic, the busiest first"},
+    {"connection close", cli_connection_close, WHICH_CONNECTIONS " [--yes]",
+     "Close the connections that have these ids and match all filters"},
     {"clients", cli_clients, "",
      "Show the metrics that clients push (KIP-714): lag, latency and errors; -o json shows all metrics"},
     {"txn list", cli_txn_list, "", "List transactional ids"},

@@ -14,6 +14,7 @@ from breadth.steps import UNRELATED_RATIO_MAX, Row, Step, command, http, local, 
 ELECTION_NOT_NEEDED = 84
 RETENTION = {"configs": {"retention.ms": "86400000"}}
 BROKER_RETENTION = {"configs": {"log.retention.ms": "86400000"}}
+CONNECTIONS_OF_NO_BROKER = bytes([0x7f, 0, 0, 0, 1, 0, 0, 0, 0, 0, 1, 0, 0])  # A connection_filter with only a broker_id.
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
 
@@ -67,6 +68,12 @@ FIXED = [
     Row(command("config set", "segment.ms=3600000 --topic {topic}"), command("config unset", "segment.ms --topic {topic}")),
     Row(command("acl add", "{user} read --topic {topic}"), command("acl remove", "{user} read --topic {topic}", shows="{user}")),
     command("acl list", "--topic {topic}", shows=USER),
+    command("connection list"),
+    command("connection close", "--client-id absent --yes"),
+    http("GET /v1/connections"),
+    http("POST /v1/connections/close", {"clientId": "absent"}),
+    request("describe_connections", filter=CONNECTIONS_OF_NO_BROKER, max_rows=1000),
+    request("close_connections", filter=CONNECTIONS_OF_NO_BROKER),
     command("cluster confirm-recovery"),
     command("kafka-broker-api-versions", shows="Produce"),
     command("kafka-cluster", "cluster-id"),

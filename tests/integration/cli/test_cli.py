@@ -231,7 +231,7 @@ def test_bash_completes_what_the_commands_take(cluster):
         assert done.stderr == ""
         return done.stdout.split()
 
-    assert complete("cairn co") == ["consume", "config", "completion"]
+    assert complete("cairn co") == ["consume", "config", "connection", "completion"]
     assert complete("cairn topic de") == ["describe", "delete"]
     assert complete("cairn topic create --p") == ["--partitions"]
     assert complete("cairn consume o") == ["orders"]

@@ -543,6 +543,23 @@ def test_an_upgrade_can_be_rolled_back_after_the_level_is_lowered(clusters):
     assert cluster.records("t") == written
 
 
+def test_a_broker_that_cannot_list_its_connections_is_named(clusters):
+    cluster = clusters(admin_access="full")
+    cluster.create("t")
+    if cluster.level_max() != 8:
+        pytest.skip("OTHER is not the last release without `cairn connection`")
+
+    for number in 1, 2:
+        cluster.replace_binary(cluster.nodes[number], CAIRN, "t")
+    complaint, = cluster.cairn("connection", "list", status=1).splitlines()
+    assert "broker 3 runs an older release" in complaint
+    assert "broker 3 runs an older release" in cluster.nodes[1].get("/v1/connections")
+
+    cluster.cairn("user", "add", "alice", text="secret\n")
+    removal = cluster.run("user", "remove", "alice")
+    assert removal.returncode == 0 and "warning" in removal.stderr
+
+
 def test_write_caching_can_be_set_during_a_rolling_upgrade(clusters):
     cluster = clusters(log_write_caching="true")
     cluster.create("t")

@@ -16,7 +16,7 @@ AUDITED = """create_acls delete_acls alter_user_scram_credentials alter_configs 
     alter_client_quotas create_delegation_token renew_delegation_token expire_delegation_token delete_topics
     delete_records delete_groups offset_delete alter_share_group_offsets delete_share_group_offsets write_txn_markers
     elect_leaders update_features unregister_broker add_raft_voter remove_raft_voter alter_mirror schema_registry
-    alter_balancer alter_deleted_topic drop_table unregister_controller"""
+    alter_balancer alter_deleted_topic drop_table unregister_controller close_connections"""
 READING = """fetch metadata offset_fetch find_coordinator api_versions offset_for_leader_epoch search_records
     verify_mirror get_telemetry_subscriptions"""
 KEEPING_ALL_DATA = "create_topics create_partitions alter_partition_reassignments alter_replica_log_dirs"

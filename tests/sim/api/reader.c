@@ -3,6 +3,7 @@
  *
  * The end that it is told must never fall.
  */
+#include "tests/sim/api/closer.h"
 #include "tests/sim/api/feed.h"
 #include "tests/sim/api/searcher.h"
 #include "tests/sim/api/throttles.h"
@@ -19,6 +20,7 @@ struct reader {
     struct client client; /* First. */
     struct feed feed;
     struct searcher searcher;
+    struct closer closer;
     struct timer restart, ask;
     int64_t rot_us; /* Of the last damage that it went back to. */
 };
@@ -169,6 +171,7 @@ static void start(struct machine *machine)
     timer_set(&reader->client.timers, &reader->ask, client_now(&reader->client) + 100);
     throttles_start(&reader->client);
     searcher_start(&reader->searcher, &reader->client);
+    closer_start(&reader->closer, &reader->client);
 }
 
 const struct role reader_role = {start, is_done, false};

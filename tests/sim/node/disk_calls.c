@@ -6,7 +6,7 @@
 #include "tests/sim/excuses.h"
 
 /* What a loop is in the middle of, where the names of the files do not tell. */
-enum activity {
+enum disk_activity {
     SERVING,
     IN_TASK,
     TRUNCATING,
@@ -19,7 +19,7 @@ enum activity {
     PROMOTING
 };
 
-static enum activity activity; /* NOLINT(cppcoreguidelines-avoid-non-const-global-variables) */
+static enum disk_activity activity; /* NOLINT(cppcoreguidelines-avoid-non-const-global-variables) */
 
 /* ---- E4 ---- */
 
@@ -108,7 +108,7 @@ static bool has_tasks(const struct pending *pending)
 
 static void run_task(struct disk_task *task)
 {
-    enum activity before = activity;
+    enum disk_activity before = activity;
     activity = IN_TASK;
     task->run(task);
     activity = before;
@@ -199,7 +199,7 @@ void disk_calls_attach(struct machine *machine)
     enum err wrap_##name parameters __asm__("__wrap_" #name); \
     enum err wrap_##name parameters                           \
     {                                                         \
-        enum activity before = activity;                      \
+        enum disk_activity before = activity;                 \
         activity = before == SERVING ? (what) : before;       \
         enum err err = real_##name arguments;                 \
         activity = before;                                    \

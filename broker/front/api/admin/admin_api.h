@@ -19,6 +19,7 @@ struct admin_api {
     struct registry *registry;
     const struct tables *tables;
     struct node_describer describer;
+    struct list walks; /* See connections.c. */
 };
 
 static inline struct admin_api *admin_api_of(const struct request *request)
@@ -39,6 +40,11 @@ void handle_describe_tables(struct admin_api *api, struct request *request);
 void handle_schema_registry(struct admin_api *api, struct request *request);
 void handle_verify_mirror(struct admin_api *api, struct request *request);
 void handle_list_config_resources(struct admin_api *api, struct request *request);
+
+/* ---- connections.c ---- */
+void handle_describe_connections(struct admin_api *api, struct request *request);
+void handle_close_connections(struct admin_api *api, struct request *request);
+void connection_walks_abort(struct admin_api *api);
 
 /* ---- local_configs.c ---- */
 void describe_loggers(const struct admin_api *api, const struct describe_configs_request_resource *asked,

@@ -38,6 +38,16 @@ static bool is_too_new(const struct request *request, const struct produce_reque
            batch_codec(&batch) == CODEC_ZSTD;
 }
 
+static void count_batch(struct conn *conn, const struct partition *partition, int32_t size)
+{
+    if (!conn)
+        return;
+
+    conn->activity.current[COUNTER_PRODUCED_BYTES] += size;
+    conn->activity.current[COUNTER_PRODUCED_BATCHES]++;
+    activity_note_topic(&conn->activity, partition->topic_id, TOPIC_WRITTEN, conn->used_ms);
+}
+
 static void produce_one(struct produce_api *api, struct producing *producing, struct str topic_name,
                         struct uuid topic_id, const struct produce_request_partition *asked,
                         struct produce_response_partition *result)
@@ -67,6 +77,7 @@ static void produce_one(struct produce_api *api, struct producing *producing, st
         result->error_code = KE_UNSUPPORTED_COMPRESSION_TYPE;
         return;
     }
+    count_batch(producing->request->conn, partition, asked->records.size);
     struct produced *produced = &producing->waits[producing->wait_count++];
     *produced = (struct produced){
         .producing = producing, .asked = asked, .result = result, .topic_id = partition->topic_id};

@@ -4,6 +4,7 @@
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/ownership.h"
+#include "broker/front/api/common/client_activity.h"
 #include "broker/front/api/common/leader_hint.h"
 #include "broker/front/api/data/astray.h"
 #include "broker/front/api/data/produce_validation.h"
@@ -52,10 +53,12 @@ static void finish(struct producing *producing)
         }
     if (((const struct produce_request *)request->body)->acks == 0) {
         /* Nobody listens for a reply, so a closed connection is the only way to say that it failed. */
-        if (any_error(producing->response))
+        if (any_error(producing->response)) {
+            client_activity_on_response(request, producing->response);
             request_abort(request);
-        else
+        } else {
             request_done(request);
+        }
         return;
     }
     if (request->conn)

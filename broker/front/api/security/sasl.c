@@ -18,6 +18,7 @@ void sasl_greet(const struct security_api *api, struct conn *conn)
         return;
     conn->sasl = mem_zalloc(sizeof *conn->sasl);
     conn->sasl->door = door;
+    conn->activity.awaits_login = true;
     conn->stream.frame_max = (size_t)config_int(api->runtime->config, "sasl.server.max.receive.size");
 }
 
@@ -35,11 +36,21 @@ static void on_late_enough(struct timer *timer)
         conn_close(conn);
 }
 
+static void note_refusal(struct activity *activity, const struct sasl *sasl)
+{
+    activity_note_end(activity,
+                      sasl->state == SASL_KNOWN ? "its login has expired" : "authentication failed");
+    activity_note_text(&activity->claimed_user,
+                       (struct str){(char *)sasl->user.data, (int32_t)sasl->user.size});
+    activity->mechanism = sasl->state == SASL_NEW ? NULL : sasl_names[sasl->mechanism];
+}
+
 static void complain(const struct request *request, const char *why)
 {
     struct security_api *api = security_api_of(request);
-    const struct conn *conn = request->conn;
+    struct conn *conn = request->conn;
     const struct sasl *sasl = conn->sasl;
+    note_refusal(&conn->activity, sasl);
     audit_failed_login(&api->server->audit,
                        &(struct audit_login){{(char *)sasl->user.data, (int32_t)sasl->user.size},
                                              conn->peer,
@@ -179,6 +190,9 @@ static void begin_session(struct security_api *api, struct conn *conn)
     else
         conn_set_user(conn, (struct str){(char *)sasl->user.data, (int32_t)sasl->user.size});
     sasl->known_once = true;
+    conn->activity.awaits_login = false;
+    conn->activity.mechanism = sasl_names[sasl->mechanism];
+    conn->activity.login_end_ms = sasl->session_ms > 0 ? sasl->end_ms : 0;
     deadline_met(conn);
     conn->stream.frame_max = conn->server->limits.request_max;
 }

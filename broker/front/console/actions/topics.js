@@ -5,6 +5,7 @@ import { plural } from "../lib/format.js";
 import { navigate } from "../lib/router.js";
 import { openDialog } from "../ui/dialog.js";
 import { field, fieldRow, input, optionalNumber, parseIds, parsePairs, select, textArea } from "../ui/form.js";
+import { recentClientsNote } from "./connections.js";
 import { undeleteNote } from "./deleted_topics.js";
 
 /**
@@ -62,7 +63,7 @@ export function deleteTopic(described) {
         action: "Delete topic",
         danger: true,
         confirmName: topic,
-        body: () => [h("p", null, "The topic and all of its records are deleted."), undeleteNote(described)],
+        body: () => [h("p", null, "The topic and all of its records are deleted."), undeleteNote(described), recentClientsNote(topic)],
         submit: async () => {
             await call("DELETE /v1/topics/{topic}", { params: { topic } });
             navigate(["topics"]);

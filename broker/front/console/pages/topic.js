@@ -6,7 +6,7 @@ import { addPartitions, deleteRecords, deleteTopic, electLeaders } from "../acti
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { bytes, dateTime, plural, whole } from "../lib/format.js";
-import { param } from "../lib/router.js";
+import { href, param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
 import { messageBrowser, searchAgain } from "../messages/browser.js";
 import { subjectLinks } from "../schemas/topic.js";
@@ -122,7 +122,7 @@ export function topicPage(name, tab = "messages") {
             title: name,
             parent: ["topics", "Topics"],
             badges: data && [topicHealth(data), data.internal && badge("Internal")],
-            note: data ? [summary(data), subjects] : !error && "\u00a0",
+            note: data ? [summary(data), " · ", h("a", { href: href(["connections"], { topic: name }) }, "Connected clients"), subjects] : !error && "\u00a0",
             actions: !refused && [
                 data && !data.internal && button("Delete topic", () => deleteTopic(data), "danger"),
                 addButton("Produce", () => produce(name, onProduced)),

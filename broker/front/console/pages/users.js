@@ -43,7 +43,7 @@ function deleteUser(user) {
         title: `Delete user ${user}?`,
         action: "Delete user",
         danger: true,
-        body: () => h("p", null, "Its SCRAM credentials are deleted, so it can no longer log in with them. Its ACLs and quotas stay."),
+        body: () => h("p", null, "Its SCRAM credentials are deleted, so it can no longer log in with them, and its connections are closed. Its ACLs and quotas stay."),
         submit: async () => {
             await call("DELETE /v1/users/{user}", { params: { user } });
             return `Deleted user ${user}`;

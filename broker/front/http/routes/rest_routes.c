@@ -18,6 +18,9 @@ const struct rest_route *const rest_route_tables[] = {
     rest_balancer_routes,
     rest_group_routes,
 
+    /* Connections. */
+    rest_connection_routes,
+
     /* Records. */
     rest_records_routes,
     rest_produce_routes,

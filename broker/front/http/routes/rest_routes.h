@@ -14,6 +14,9 @@ extern const struct rest_route rest_deleted_topic_routes[];
 /* Brokers, the quorum, the balancer, groups and diagnosis. */
 extern const struct rest_route rest_cluster_routes[], rest_balancer_routes[], rest_group_routes[];
 
+/* Connections. */
+extern const struct rest_route rest_connection_routes[];
+
 /* Records. */
 extern const struct rest_route rest_records_routes[], rest_produce_routes[];
 
