@@ -146,7 +146,8 @@ static void note_record(struct world *world, const struct table_record *record)
     if (record->role == TABLE_DROPPING)
         table_check_dropping(world, table);
 
-    bool is_commit = memcmp(&table->record.commit, &record->commit, sizeof record->commit) != 0;
+    size_t unpadded = offsetof(struct table_commit, mode) + sizeof record->commit.mode;
+    bool is_commit = memcmp(&table->record.commit, &record->commit, unpadded) != 0;
     table->record = *record;
     table->was_dropping |= record->role == TABLE_DROPPING;
     if (is_commit)
