@@ -129,6 +129,21 @@ static void await_tasks(void *context, const char *name)
         note_call(awaited->disk, DISK_LOOK, path);
 }
 
+/* A directory that is being renamed has its tasks under the name that it is about to get. */
+static void await_renames(struct sim_disk *disk, const char *parent)
+{
+    struct str dir;
+    void *tasks;
+    for (size_t at = 0; map_next_key(&disk->pending, &at, &dir, &tasks);) {
+        char path[sizeof disk->last_path];
+        text_join(path, sizeof path, dir, "");
+
+        bool is_below = strncmp(path, parent, strlen(parent)) == 0 && path[strlen(parent)] == '/';
+        if (is_below && !sim_disk_find(disk, path))
+            note_call(disk, DISK_LOOK, path);
+    }
+}
+
 static enum err disk_sync_all(struct disk *disk, const char *path)
 {
     struct sim_disk *self = container_of(disk, struct sim_disk, disk);
@@ -136,6 +151,7 @@ static enum err disk_sync_all(struct disk *disk, const char *path)
     if (err)
         return err;
 
+    await_renames(self, path);
     note_call(self, DISK_SYNC, path);
     if (machine_sync_fails(self->machine)) {
         inode_fail_sync_all(file_system_of(self, path), self->machine->world);
