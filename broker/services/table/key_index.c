@@ -249,6 +249,7 @@ static enum err write_part(struct next_commit *commit, struct key_node node, con
     buf_reserve(&bytes, entries->count * (sizeof(struct key_entry) + 1) + sizeof(struct block_entry));
 
     struct key_entry *kept = (struct key_entry *)bytes.data;
+    verify(kept != NULL);
     for (size_t i = 0; i < entries->count; i++)
         if (keeps_deleted || !may_forget(commit, &entries->items[i]))
             kept[part.count++] = entries->items[i];

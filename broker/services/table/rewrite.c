@@ -150,7 +150,7 @@ static enum err copy_source(struct rewriting *self, const struct table_state_fil
     for (int64_t done = 0; !err && done < file->rows;) {
         const struct stored_rows stored = {source.columns, source.leaves, read_pages(&source, &self->scratch),
                                            source.is_deleted + done};
-        bool is_intact = stored.count > 0 && stored.count <= file->rows - done;
+        bool is_intact = stored.columns && stored.count > 0 && stored.count <= file->rows - done;
         if (is_intact && state_has_upserts(&self->commit->state))
             list_keys(self, &stored);
         if (!is_intact || !rows_add_stored(self->rows, &stored))

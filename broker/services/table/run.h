@@ -51,14 +51,14 @@ struct table_run {
     int64_t begun_ms;
     bool is_small; /* See run_size.c. */
 
-    struct job job;
     enum err err; /* Of the job. */
+    struct job job;
     struct table_access access;
     struct loaded_state *loaded; /* NULL: the table has no commit. */
     struct next_commit commit;
     enum upkeep_kind upkeep;
-    struct table_state_snapshot floor; /* Of its sweep. */
     bool is_upkeep;                    /* The rows are committed, and a failure is that of the upkeep. */
+    struct table_state_snapshot floor; /* Of its sweep. */
     struct timer timer;                /* Set while it waits for the metadata to show its commit. */
 
     /* For run_fetch.c: */

@@ -15,8 +15,8 @@
 #include "broker/tools/cli/lag.h"
 #include "broker/tools/cli/mirror_view.h"
 #include "broker/tools/cli/table.h"
-#include "broker/tools/client/terminal.h"
 #include "broker/tools/client/cluster.h"
+#include "broker/tools/client/terminal.h"
 #include "common/version.h"
 
 #include <stdio.h>
