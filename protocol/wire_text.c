@@ -6,7 +6,17 @@ enum { NUL_LEAD = 0xc0, NUL_TAIL = 0x80 };
 
 static bool is_plain(struct str text)
 {
-    for (int32_t i = 0; i < text.size; i++)
+    const uint64_t ones = 0x0101010101010101;
+    int32_t i = 0;
+
+    /* A byte that is 0, or beyond ASCII, has its high bit set before or after 1 is subtracted. */
+    for (uint64_t word; i + (int32_t)sizeof word <= text.size; i += (int32_t)sizeof word) {
+        memcpy(&word, text.data + i, sizeof word);
+        if ((word | (word - ones)) & ones << 7)
+            return false;
+    }
+
+    for (; i < text.size; i++)
         if ((int8_t)text.data[i] <= 0)
             return false;
     return true;

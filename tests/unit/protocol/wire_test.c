@@ -339,3 +339,22 @@ Test(wire, a_text_keeps_its_nul)
     buf_free(&said);
     arena_free(&arena);
 }
+
+Test(wire, a_byte_that_is_no_plain_text_is_found_at_any_position)
+{
+    enum { SIZE = 19 };
+    struct arena arena = {0};
+
+    for (int at = 0; at < SIZE; at++) {
+        for (int byte = 0; byte <= UINT8_MAX; byte++) {
+            char data[SIZE];
+            memset(data, 'a', SIZE);
+            data[at] = (char)byte;
+
+            struct str text = {data, SIZE};
+            cr_assert(wire_take_text(&arena, &text));
+            cr_assert_eq(text.size == SIZE, byte > 0 && byte <= INT8_MAX, "%d at %d", byte, at);
+        }
+    }
+    arena_free(&arena);
+}

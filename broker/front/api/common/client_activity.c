@@ -125,6 +125,7 @@ static int16_t note_response(const struct request *request, const void *response
     case API_PRODUCE: return error_of_produce(response);
     case API_FETCH: return note_fetch(request, response);
     case API_SHARE_FETCH: return note_share_fetch(request, response);
+    case API_HEARTBEAT: return ((const struct heartbeat_response *)response)->error_code;
     case API_API_VERSIONS: return 0; /* Its error is part of the negotiation. */
     default: return find_error(wire_apis[request->key].response->fields, response, request->version, &left);
     }
