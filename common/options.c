@@ -67,6 +67,8 @@ const struct option broker_options[] = {
      .doc = "Directory of the KRaft metadata log. Defaults to the first of log.dirs."},
     {.name = "broker.rack", .type = OPTION_STRING, .scope = OPTION_STATIC,
      .doc = "Rack or availability zone of this broker. A partition's replicas are spread across racks."},
+    {.name = "broker.rack.required", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
+     .doc = "Whether the node refuses to start if broker.rack is missing or empty."},
     {.name = "num.network.threads", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "3", .min = 1, .max = INT32_MAX, .per_listener = true,
      .doc = "The data loops of num.io.threads also serve the sockets. If this is set, for the broker or for a listener, there are at least so many of them."},
     {.name = "num.io.threads", .type = OPTION_INT, .scope = OPTION_DYNAMIC, .value = "8", .min = 1, .max = INT32_MAX,

@@ -355,6 +355,14 @@ static enum err check_config(struct node *node, struct buf *why)
         buf_printf(why, "process.roles: must contain broker, controller or both");
         return ERR_INVALID;
     }
+    if (config_bool(node->runtime.config, "broker.rack.required") &&
+        str_empty(str_of(config_given(node->runtime.config, "broker.rack")))) {
+        buf_printf(why,
+                   "broker.rack is empty, but broker.rack.required=true; set it to this node's zone. The "
+                   "Helm chart takes it from the pod's label topology.kubernetes.io/zone, which Kubernetes "
+                   "1.35 and later copy from the pod's node");
+        return ERR_INVALID;
+    }
     if (config_bool(node->runtime.config, BACKUP_ENABLE) &&
         !config_bool(node->runtime.config, "remote.log.storage.system.enable")) {
         buf_printf(why,

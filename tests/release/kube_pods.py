@@ -13,6 +13,7 @@ import subprocess
 from support.cluster import CAIRN, GUARD_S, wait_for
 
 HOST_IP = "10.78.0.1"
+ZONE = "topology.kubernetes.io/zone"
 HTTP_GET = ("import http.client, sys; c = http.client.HTTPConnection(sys.argv[1], int(sys.argv[2]), timeout=5);"
             "c.request('GET', sys.argv[3]); sys.exit(c.getresponse().status != 200)")
 
@@ -91,6 +92,7 @@ class Pod:
     def command(self, words):
         """The command line that runs `words` in the container, with $(NAME) expanded as Kubernetes does."""
         fields, variables = {"metadata.name": self.name, "status.hostIP": HOST_IP}, {"PATH": "/usr/bin"}
+        fields[f"metadata.labels['{ZONE}']"] = self.manifest["metadata"]["labels"].get(ZONE, "")
 
         def expand(text):
             return re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], text)

@@ -6,8 +6,8 @@ import subprocess
 import pytest
 import yaml
 from kube_api import CHART, ControlPlane
-from kube_pods import HOST_IP, Machine
-from support.cluster import CAIRN, ROOT, wait_for
+from kube_pods import HOST_IP, ZONE, Machine
+from support.cluster import CAIRN, GUARD_S, ROOT, wait_for
 
 PASSWORD = "s3cret-Of/the+admin="
 SECURE = {"tls": {"secretName": "tls"}, "sasl": {"secretName": "sasl", "admins": ["admin", "second"]},
@@ -60,7 +60,7 @@ def roles(pod):
 
 
 def test_lint(plane):
-    for values in ({}, SECURE):
+    for values in ({}, SECURE, {"zones": {"enabled": True}}, {"zones": None}):
         done = plane.run("helm", "lint", "--strict", CHART, "-f", "-", text=json.dumps(values))
         assert done.returncode == 0, done.stdout
 
@@ -76,6 +76,7 @@ def test_lint(plane):
     ({"external": {"enabled": True, "host": "kafka.outside.test"}}, "must contain {id}"),
     ({"external": {"type": "NodePort", "loadBalancerSourceRanges": ["10.0.0.0/8"]}}, "does not restrict a NodePort"),
     ({"config": {"log.dirs": "/data"}}, "config.log.dirs cannot be set"),
+    ({"zones": {"enabled": True}, "config": {"broker.rack": "a"}}, "config.broker.rack cannot be set"),
     ({"config": {"a\nnode.id": 1}}, "pattern"),
     ({"config": {"delegation.token.secret.key": PASSWORD}}, "would put a secret into a ConfigMap"),
     ({"config": {"remote.log.storage.azure.account.key": PASSWORD}}, "would put a secret into a ConfigMap"),
@@ -266,6 +267,31 @@ def test_the_balancer_fills_a_new_pod_and_the_last_one_is_removed(namespace, mac
     fourth.stop()
     wait_for(lambda: len(ask("cluster", "describe")) == 3, "broker 3 to be unregistered")
     assert first.exec("cairn", "consume", "t", "--until-end") == "first\n"
+
+
+def test_zones_spread_the_voters_and_become_racks(namespace, machine):
+    manifests = namespace.install({"zones": {"enabled": True}, "replicas": 4})
+    voters, everyone = manifests[0]["spec"]["topologySpreadConstraints"]
+    (names,) = voters["labelSelector"]["matchExpressions"]
+    assert [(one["topologyKey"], one["whenUnsatisfiable"]) for one in (voters, everyone)] == [(ZONE, "DoNotSchedule"), (ZONE, "ScheduleAnyway")]
+    assert [one["metadata"]["labels"][names["key"]] in names["values"] for one in manifests] == [True, True, True, False]
+    assert all(everyone["labelSelector"]["matchLabels"].items() <= one["metadata"]["labels"].items() for one in manifests)
+
+    for manifest, zone in zip(manifests[:3], "abc", strict=True):
+        manifest["metadata"]["labels"][ZONE] = zone  # Kubernetes does this when it binds the pod to a node.
+    first, *_ = start_all(machine, manifests[:3])
+    assert [row["rack"] for row in json.loads(first.exec("cairn", "cluster", "describe", "-o", "json"))] == ["a", "b", "c"]
+    assert "RackAwareReplicaSelector" in first.exec("cairn", "config", "get", "replica.selector.class", "--broker", "0")
+
+    without_zone = machine.start(manifests[3])
+    assert without_zone.process.wait(GUARD_S) != 0
+    assert "broker.rack is empty" in without_zone.log.read_text() and ZONE in without_zone.log.read_text()
+
+
+def test_own_spread_constraints_replace_those_of_zones(namespace):
+    own = [{"topologyKey": ZONE, "maxSkew": 2, "whenUnsatisfiable": "DoNotSchedule"}]
+    first, *_ = namespace.install({"zones": {"enabled": True}, "topologySpreadConstraints": own})
+    assert first["spec"]["topologySpreadConstraints"] == own
 
 
 def test_tls_and_sasl_come_from_secrets(namespace, machine, tmp_path):

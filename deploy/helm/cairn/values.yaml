@@ -114,6 +114,11 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
+zones:
+  # Spread the pods over availability zones, take broker.rack from each pod's zone, and let consumers with
+  # client.rack fetch from their own zone. It needs Kubernetes 1.35. `topologySpreadConstraints` replaces the spreading.
+  enabled: false
+
 # preferred or required: one pod for each Kubernetes node. `affinity` replaces it.
 antiAffinity: preferred
 affinity: {}

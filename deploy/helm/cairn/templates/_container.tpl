@@ -8,6 +8,10 @@ env:
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
   - name: HOST_IP
     valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+  {{- if (.Values.zones).enabled }}
+  - name: ZONE
+    valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+  {{- end }}
   - name: CAIRN_BOOTSTRAP
     value: $(POD_NAME).{{ include "cairn.domain" . }}:9092
   - name: CAIRN_CONFIG

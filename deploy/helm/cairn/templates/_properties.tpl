@@ -40,6 +40,9 @@ controller.quorum.auto.join.enable: true
 {{- if and (include "cairn.balancesByDefault" .) (not (hasKey (.Values.config | default dict) "confluent.balancer.enable")) }}
 balancer.enable: true
 {{- end }}
+{{- if (.Values.zones).enabled }}
+replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector
+{{- end }}
 {{- with (.Values.backup).url }}
 remote.log.storage.system.enable: true
 remote.log.storage.url: {{ quote . }}
@@ -110,6 +113,10 @@ admin.listeners=http://:9644{{ if ne .Values.tls.clientAuth "none" }},https://:9
 schema.registry.listeners={{ . }}://:8081
 {{- end }}
 log.dirs=/var/lib/cairn/data
+{{- if (.Values.zones).enabled }}
+broker.rack=${env:ZONE}
+broker.rack.required=true
+{{- end }}
 {{- with .Values.clusterId }}
 cluster.id={{ . }}
 {{- end }}

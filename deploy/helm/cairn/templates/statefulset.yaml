@@ -40,6 +40,27 @@ spec:
       {{ $key }}: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- end }}
+      {{- if and (.Values.zones).enabled (not .Values.topologySpreadConstraints) }}
+      # Pods that are spread evenly can still have two voters in one zone. Kubernetes allows one strict
+      # constraint for each topology key, so the voters get it.
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchExpressions:
+              - key: statefulset.kubernetes.io/pod-name
+                operator: In
+                values:
+                  {{- range until (int .Values.controllers) }}
+                  - {{ $name }}-{{ . }}
+                  {{- end }}
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "cairn.selector" . | nindent 14 }}
+      {{- end }}
       {{- if not .Values.affinity }}
       {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "cairn.selector" . | fromYaml)) }}
       affinity:
