@@ -1,4 +1,4 @@
-# Three nodes, each a broker and a controller, at 127.0.0.1:19092, 127.0.0.1:29092 and 127.0.0.1:39092:
+# Three nodes, each a broker and a controller in its own rack, at 127.0.0.1:19092, 127.0.0.1:29092 and 127.0.0.1:39092:
 #
 #   docker compose -f deploy/docker-compose.yml up -d     (on Debian 12: docker-compose)
 #
@@ -42,6 +42,7 @@ services:
     environment:
       <<: *settings
       KAFKA_NODE_ID: 1
+      KAFKA_BROKER_RACK: a
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn1:9092,EXTERNAL://127.0.0.1:19092
       KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9644
 
@@ -52,6 +53,7 @@ services:
     environment:
       <<: *settings
       KAFKA_NODE_ID: 2
+      KAFKA_BROKER_RACK: b
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn2:9092,EXTERNAL://127.0.0.1:29092
       KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9645
 
@@ -62,6 +64,7 @@ services:
     environment:
       <<: *settings
       KAFKA_NODE_ID: 3
+      KAFKA_BROKER_RACK: c
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://cairn3:9092,EXTERNAL://127.0.0.1:39092
       KAFKA_ADMIN_ADVERTISED_URL: http://localhost:9646
 

@@ -29,6 +29,7 @@ def test_compose_builds_once_pulls_nothing_and_publishes_on_loopback():
     assert {(service["image"], service["pull_policy"]) for service in services} == {("cairn", "never")}
     assert {port.rsplit(":", 2)[0] for service in services for port in service["ports"]} == {"127.0.0.1"}
     assert all("EXTERNAL://127.0.0.1:" in service["environment"]["KAFKA_ADVERTISED_LISTENERS"] for service in services)
+    assert [service["environment"]["KAFKA_BROKER_RACK"] for service in services] == ["a", "b", "c"]
 
 
 def test_every_deployment_leaves_time_for_a_controlled_shutdown():

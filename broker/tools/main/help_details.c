@@ -84,6 +84,7 @@ static const struct help_details details[] = {
      "data, nodes and ports.",
      "--nodes N\t1 to 9 (default 3). A higher number adds voters to the cluster in DIR, and restarts its "
      "node if it had only one\n"
+     "--racks N\tDeal the nodes out to N racks: a, b, c and so on. DIR keeps them\n"
      "--port P\tThe first broker's port (default 9092); 0 picks free ports\n"
      "--host H\tThe address to listen on (default 127.0.0.1)\n"
      "--dir DIR\tFor data and logs (default cairn-dev)\n"
@@ -101,7 +102,9 @@ static const struct help_details details[] = {
      "FAULT is one of:\n"
      "kill-leader\tKill a partition's leader\n"
      "kill-controller\tKill the active controller\n"
+     "kill-rack\tKill all nodes of a rack, the next rack each time; needs `cairn dev --racks 3`\n"
      "pause\tHalt a node for a while\n"
+     "pause-rack\tHalt all nodes of a rack, like a lost zone, which closes no connections\n"
      "roll\tRestart all nodes in turn\n",
      "cairn drill kill-leader --times 3\n"},
     {"ready", "Exit with status 0 if all brokers are ready.",

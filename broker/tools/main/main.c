@@ -30,7 +30,8 @@ const struct command commands[] = {
     {"server", NULL, "FILE [--override KEY=VALUE]...",
      "Run a broker, a controller or both, configured by the properties file FILE"},
     {"dev", cli_dev,
-     "[--nodes N] [--port P] [--host H] [--dir DIR] [--tiered] [--demo] [--detach] [--stop] [--status]",
+     "[--nodes N] [--racks N] [--port P] [--host H] [--dir DIR] [--tiered] [--demo] [--detach] [--stop] "
+     "[--status]",
      "Run a local cluster for development; with --tiered, topics can use tiered storage in DIR/store;\n"
      "      --demo adds sample topics, light traffic, a healthy consumer group and a lagging one;\n"
      "      a higher --nodes adds voters to the cluster in DIR, and restarts its node if it had only one;\n"
@@ -39,7 +40,7 @@ const struct command commands[] = {
      "Produce and consume while you inject faults; Enter shows the longest gaps, Ctrl-D counts lost records"},
     {"drill", cli_drill, "FAULT... [--times N] [--dir DIR]",
      "Inject faults into a `cairn dev` cluster under load and count lost records;\n"
-     "      FAULT is kill-leader, kill-controller, pause or roll"},
+     "      FAULT is kill-leader, kill-controller, kill-rack, pause, pause-rack or roll"},
     {"ready", cli_ready, "[--wait SECONDS] [--brokers N] [--self] [--server-config FILE]",
      "Exit with status 0 if all brokers are ready; --self checks only the broker that it connects to"},
     {"doctor", cli_doctor, "",

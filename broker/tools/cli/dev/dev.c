@@ -6,6 +6,7 @@
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/dev/demo.h"
 #include "broker/tools/cli/dev/dev_ports.h"
+#include "broker/tools/cli/dev/dev_racks.h"
 #include "broker/tools/cli/dev/dev_registry.h"
 #include "broker/tools/cli/dev/dev_running.h"
 #include "broker/tools/cli/dev/dev_status.h"
@@ -29,6 +30,7 @@ enum { DEFAULT_NODES = 3, DEFAULT_PORT = 9092, START_MS = 30000, LAST_LINES = 5,
 struct dev {
     const struct args *args;
     int nodes, port;
+    int racks; /* 0: new nodes get no rack. */
     const char *host, *dir;
     bool tiered;
     bool is_first_start; /* The directory had no node before this command. */
@@ -69,6 +71,8 @@ static bool write_properties(const struct dev *dev, int id, const char *path)
     fprintf(file, "schema.registry.listeners=http://%s:%d\n", dev->host,
             dev_registry_choose_port(dev->host, dev->port + id - 1));
     fprintf(file, "log.dirs=%s\n", data);
+    if (dev->racks)
+        fprintf(file, "broker.rack=%c\n", dev_rack_of(id, dev->racks));
     struct buf replication = {0};
     dev_replication_lines(dev_replication_nodes(&voters), &replication);
     fprintf(file, "%sgroup.initial.rebalance.delay.ms=0\n", (char *)replication.data);
@@ -154,6 +158,13 @@ static bool is_tiered_as_asked(const struct dev *dev, int id)
         "remote.log.storage.system.enable=true and remote.log.storage.url=%s to each server.properties.\n",
         dev->dir, url);
     return false;
+}
+
+static bool is_as_asked(const struct dev *dev, int id)
+{
+    bool must_check_rack = arg_text(dev->args, "--racks", NULL) && !is_new(dev, id);
+    return is_where_asked(dev, id) && is_tiered_as_asked(dev, id) &&
+           (!must_check_rack || dev_rack_is_as_asked(dev->dir, id, dev->racks));
 }
 
 /* Whoever else answers there would be taken for this cluster. */
@@ -477,6 +488,7 @@ int cli_dev(const struct args *args)
     take_address(&dev, host);
     if (arg_flag(args, "--stop"))
         return stop_asked(&dev);
+    dev.racks = (int)arg_int(args, "--racks", dev_racks_in(dev.dir), 1, dev.nodes);
     if (dev.port == 0)
         dev.port = dev_ports_reserve(dev.host, dev.nodes);
     if (dev.port == 0 || !has_all_voters(&dev) || !has_usable_name(&dev))
@@ -489,7 +501,7 @@ int cli_dev(const struct args *args)
     for (int id = 1; id <= dev.nodes; id++) {
         bool runs = local_pid(dev.dir, id) > 0;
         alive += runs;
-        if (!is_where_asked(&dev, id) || !is_tiered_as_asked(&dev, id) || (!runs && !can_listen(&dev, id)))
+        if (!is_as_asked(&dev, id) || (!runs && !can_listen(&dev, id)))
             return 1;
     }
 

@@ -2,6 +2,7 @@
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/dev/local.h"
+#include "broker/tools/cli/dev/pause.h"
 #include "broker/tools/cli/dev/workload.h"
 #include "broker/tools/cli/table.h"
 #include "broker/tools/client/cluster.h"
@@ -16,25 +17,100 @@
 
 enum { STEADY_MS = 300 };
 
-enum fault { KILL_LEADER, KILL_CONTROLLER, PAUSE, ROLL, FAULTS };
-static const char *const fault_names[] = {"kill-leader", "kill-controller", "pause", "roll"};
+enum target { TARGET_LEADER, TARGET_CONTROLLER, TARGET_EACH_NODE, TARGET_RACK };
+
+static const struct fault {
+    const char *name;
+    enum target target;
+    int signal;
+} faults[] = {
+    {"kill-leader", TARGET_LEADER, SIGKILL}, {"kill-controller", TARGET_CONTROLLER, SIGKILL},
+    {"kill-rack", TARGET_RACK, SIGKILL},     {"pause", TARGET_LEADER, SIGSTOP},
+    {"pause-rack", TARGET_RACK, SIGSTOP}, /* A zone that is lost closes no sockets. */
+    {"roll", TARGET_EACH_NODE, SIGTERM},
+};
 
 struct drill {
     const char *dir;
     int nodes[LOCAL_NODES_MAX], node_count;
+    bool has_rack_fault;
+    struct str node_racks[LOCAL_NODES_MAX]; /* In the order of `nodes`. */
+    struct str racks[LOCAL_NODES_MAX];      /* Each rack once. */
+    int rack_count;
+    struct arena arena; /* It holds the names of the racks. */
     struct workload workload;
-    enum fault fault; /* The next one, and how many of its kind came before. */
+    const struct fault *fault; /* The next one, and how many of its kind came before. */
     int64_t round;
-    int victim;
+    int victims[LOCAL_NODES_MAX], victim_count;
     struct table table;
 };
+
+/* NULL: there is no such fault. */
+static const struct fault *fault_named(const char *name)
+{
+    for (size_t i = 0; i < countof(faults); i++)
+        if (strcmp(name, faults[i].name) == 0)
+            return &faults[i];
+    return NULL;
+}
+
+/* ---- racks ---- */
+
+/* Returns how many nodes the rack has, and writes their ids to `ids`. */
+static int nodes_in(const struct drill *drill, struct str rack, int ids[LOCAL_NODES_MAX])
+{
+    int count = 0;
+    for (int i = 0; i < drill->node_count; i++)
+        if (str_eq(drill->node_racks[i], rack))
+            ids[count++] = drill->nodes[i];
+    return count;
+}
+
+static struct str rack_of_round(const struct drill *drill)
+{
+    return drill->racks[drill->round % drill->rack_count];
+}
+
+/* Every node is a voter, so the quorum survives only the loss of fewer than half of them. */
+static bool find_racks(struct drill *drill, struct client *client)
+{
+    const struct describe_cluster_response *cluster = cluster_brokers(client, true, &drill->arena);
+    for (int i = 0; i < drill->node_count; i++) {
+        const struct describe_cluster_response_broker *broker = cluster_broker(cluster, drill->nodes[i]);
+        if (!broker || str_empty(broker->rack)) {
+            fprintf(stderr,
+                    "cairn: node %d of the cluster in %s has no rack. Start a cluster with `cairn dev "
+                    "--racks 3` in another --dir.\n",
+                    drill->nodes[i], drill->dir);
+            return false;
+        }
+        drill->node_racks[i] = broker->rack;
+    }
+
+    for (int i = 0; i < drill->node_count; i++) {
+        int ids[LOCAL_NODES_MAX] = {0}, count = nodes_in(drill, drill->node_racks[i], ids);
+        if (2 * count >= drill->node_count) {
+            fprintf(stderr,
+                    "cairn: rack %.*s has %d of the %d running nodes, so its loss would stop the metadata "
+                    "quorum. Use --racks 3 with 3 or 6 nodes.\n",
+                    STR_ARG(drill->node_racks[i]), count, drill->node_count);
+            return false;
+        }
+        if (ids[0] == drill->nodes[i])
+            drill->racks[drill->rack_count++] = drill->node_racks[i];
+    }
+    return true;
+}
 
 /* ---- waiting ---- */
 
 static bool has_ended(void *context)
 {
     const struct drill *drill = context;
-    return local_pid(drill->dir, drill->victim) == 0;
+    for (int i = 0; i < drill->victim_count; i++)
+        if (local_pid(drill->dir, drill->victims[i]))
+            return false;
+    return true;
 }
 
 static bool goes_on(void *context)
@@ -69,56 +145,116 @@ static bool pick(void *context)
 {
     struct drill *drill = context;
     struct workload *workload = &drill->workload;
-    drill->victim = drill->fault == ROLL ? drill->nodes[drill->round % drill->node_count]
-                    : drill->fault == KILL_CONTROLLER
-                        ? cluster_controller(workload->client)
-                        : workload->topic->partitions[drill->round % WORKLOAD_PARTITIONS].leader;
-    return drill->victim > 0;
+    enum target target = drill->fault->target;
+    if (target == TARGET_RACK) {
+        drill->victim_count = nodes_in(drill, rack_of_round(drill), drill->victims);
+        return true;
+    }
+
+    drill->victim_count = 1;
+    if (target == TARGET_EACH_NODE)
+        drill->victims[0] = drill->nodes[drill->round % drill->node_count];
+    else if (target == TARGET_CONTROLLER)
+        drill->victims[0] = cluster_controller(workload->client);
+    else
+        drill->victims[0] = workload->topic->partitions[drill->round % WORKLOAD_PARTITIONS].leader;
+    return drill->victims[0] > 0;
 }
 
 static void report(struct drill *drill, bool controller)
 {
+    bool is_rack = drill->fault->target == TARGET_RACK;
     int64_t write_gap, read_gap;
     workload_gaps(&drill->workload, &write_gap, &read_gap);
-    table_text(&drill->table, str_of(fault_names[drill->fault]));
-    table_int(&drill->table, drill->victim);
+
+    table_text(&drill->table, str_of(drill->fault->name));
+    if (is_rack)
+        table_text(&drill->table, STR_NULL);
+    else
+        table_int(&drill->table, drill->victims[0]);
+    if (drill->has_rack_fault)
+        table_text(&drill->table, is_rack ? rack_of_round(drill) : STR_NULL);
     table_bool(&drill->table, controller);
     table_int(&drill->table, write_gap);
     table_int(&drill->table, read_gap);
 }
 
-/* One node goes and comes back. false: the cluster did not get over it. */
+static void report_failure(const struct drill *drill)
+{
+    if (drill->fault->target == TARGET_RACK)
+        fprintf(stderr, "cairn: %s of rack %.*s: the cluster did not recover\n", drill->fault->name,
+                STR_ARG(rack_of_round(drill)));
+    else
+        fprintf(stderr, "cairn: %s of node %d: the cluster did not recover\n", drill->fault->name,
+                drill->victims[0]);
+}
+
+static void signal_victims(struct drill *drill, const pid_t *pids)
+{
+    workload_begin(&drill->workload);
+    for (int i = 0; i < drill->victim_count; i++)
+        kill(pids[i], drill->fault->signal);
+}
+
+/* The victims are stopped until all partitions take writes without them. */
+static bool pause_victims(struct drill *drill, const pid_t *pids)
+{
+    struct pause pause;
+    if (!pause_prepare(&pause, pids, drill->victim_count))
+        return false;
+
+    signal_victims(drill, pids);
+    workload_mark(&drill->workload);
+    bool good = workload_wait(&drill->workload, goes_on, &drill->workload);
+    pause_end(&pause);
+    return good;
+}
+
+/* The victims exit, and start again when all partitions take writes without them. */
+static bool restart_victims(struct drill *drill, const pid_t *pids)
+{
+    struct workload *workload = &drill->workload;
+    signal_victims(drill, pids);
+    bool good = workload_wait(workload, has_ended, drill);
+    while (workload_interrupted() && !has_ended(drill))
+        cluster_pause(workload->client, 10); /* They have to be started again all the same. */
+
+    workload_mark(workload);
+    good = good && workload_wait(workload, goes_on, workload);
+
+    for (int i = 0; i < drill->victim_count; i++)
+        if (!local_pid(drill->dir, drill->victims[i]))
+            good &= local_start(drill->dir, drill->victims[i]) > 0;
+    return good;
+}
+
+/* One node or rack goes and comes back. false: the cluster did not get over it. */
 static bool strike(struct drill *drill)
 {
-    static const int signals[] = {SIGKILL, SIGKILL, SIGSTOP, SIGTERM};
     struct workload *workload = &drill->workload;
-    enum fault fault = drill->fault;
     bool found = workload_wait(workload, pick, drill);
     if (workload_interrupted())
         return false;
-    bool controller = cluster_controller(workload->client) == drill->victim;
-    pid_t pid = found ? local_pid(drill->dir, drill->victim) : 0;
-    if (!pid) {
-        fprintf(stderr, "cairn: node %d of the cluster in %s is not running\n", drill->victim, drill->dir);
-        return false;
+
+    int32_t controller = cluster_controller(workload->client);
+    bool has_controller = false;
+    pid_t pids[LOCAL_NODES_MAX] = {0};
+    for (int i = 0; i < drill->victim_count; i++) {
+        int id = drill->victims[i];
+        has_controller |= id == controller;
+        pids[i] = found ? local_pid(drill->dir, id) : 0;
+        if (!pids[i]) {
+            fprintf(stderr, "cairn: node %d of the cluster in %s is not running\n", id, drill->dir);
+            return false;
+        }
     }
-    workload_begin(workload);
-    kill(pid, signals[fault]);
-    bool good = fault == PAUSE || workload_wait(workload, has_ended, drill);
-    while (fault != PAUSE && workload_interrupted() && !has_ended(drill))
-        cluster_pause(workload->client, 10); /* It has to be started again all the same. */
-    workload_mark(workload);
-    good = good && workload_wait(workload, goes_on, workload);
-    if (fault == PAUSE)
-        kill(pid, SIGCONT);
-    else if (!local_pid(drill->dir, drill->victim))
-        good &= local_start(drill->dir, drill->victim) > 0;
+
+    bool good = drill->fault->signal == SIGSTOP ? pause_victims(drill, pids) : restart_victims(drill, pids);
     good = good && workload_wait(workload, is_in_sync, drill);
     if (good)
-        report(drill, controller);
+        report(drill, has_controller);
     else if (!workload_interrupted())
-        fprintf(stderr, "cairn: %s of node %d: the cluster did not recover\n", fault_names[fault],
-                drill->victim);
+        report_failure(drill);
     return good;
 }
 
@@ -128,10 +264,8 @@ static bool run(struct drill *drill, const struct args *args)
     const char *name;
     bool good = true;
     for (int at = 0; (name = arg_operand(args, &at));) {
-        drill->fault = KILL_LEADER;
-        while (strcmp(name, fault_names[drill->fault]) != 0)
-            drill->fault++;
-        int64_t rounds = drill->fault == ROLL ? times * drill->node_count : times;
+        drill->fault = fault_named(name);
+        int64_t rounds = drill->fault->target == TARGET_EACH_NODE ? times * drill->node_count : times;
         for (drill->round = 0; drill->round < rounds && good; drill->round++) {
             cluster_pause(drill->workload.client, STEADY_MS);
             good = strike(drill);
@@ -184,20 +318,22 @@ static void conclude(const struct workload *workload, bool json)
 
 int cli_drill(const struct args *args)
 {
-    struct drill drill = {.dir = arg_text(args, "--dir", "cairn-dev"),
-                          .table = table_of(args, "fault node controller write_gap_ms read_gap_ms")};
+    struct drill drill = {.dir = arg_text(args, "--dir", "cairn-dev")};
     struct buf servers = {0};
     const char *name;
     for (int at = 0; (name = arg_operand(args, &at));) {
-        int known = 0;
-        while (known < FAULTS && strcmp(name, fault_names[known]) != 0)
-            known++;
-        if (known == FAULTS) {
-            fprintf(stderr, "cairn: FAULT must be kill-leader, kill-controller, pause or roll, not %s\n",
+        const struct fault *fault = fault_named(name);
+        if (!fault) {
+            fprintf(stderr,
+                    "cairn: FAULT must be kill-leader, kill-controller, kill-rack, pause, pause-rack or "
+                    "roll, not %s\n",
                     name);
             return 2;
         }
+        drill.has_rack_fault |= fault->target == TARGET_RACK;
     }
+    drill.table = table_of(args, drill.has_rack_fault ? "fault node rack controller write_gap_ms read_gap_ms"
+                                                      : "fault node controller write_gap_ms read_gap_ms");
     const char *named = getenv("CAIRN_BOOTSTRAP");
     if (named && *named && !arg_text(args, "--dir", NULL)) {
         fprintf(stderr, "cairn: a drill does not use CAIRN_BOOTSTRAP; use --dir to select the local cluster "
@@ -208,7 +344,7 @@ int cli_drill(const struct args *args)
         return 1;
     buf_put_u8(&servers, 0);
     struct client *client = client_of((char *)servers.data);
-    if (!workload_start(&drill.workload, client))
+    if ((drill.has_rack_fault && !find_racks(&drill, client)) || !workload_start(&drill.workload, client))
         return 1;
     bool good = run(&drill, args), json = drill.table.json;
     good &= workload_end(&drill.workload);
@@ -219,6 +355,7 @@ int cli_drill(const struct args *args)
     workload_free(&drill.workload);
     client_close(client);
     buf_free(&servers);
+    arena_free(&drill.arena);
     return !good;
 }
 
