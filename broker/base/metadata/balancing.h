@@ -45,8 +45,16 @@ enum balancer_action {                             /* Of AlterBalancer. Each can
                        BALANCER_RELEASE_ID,       /* broker_id: see policies/owners.h. */
                        BALANCER_CONFIRM_RECOVERY, /* See controller/lost_records.h. */
                        BALANCER_CONFIRM_STORE,    /* See policies/store_holds.h. */
+                       /* As for a broker. `topic` is the name of the rack. They need cairn.version 9. */
+                       BALANCER_BEGIN_RACK_MAINTENANCE,
+                       BALANCER_END_RACK_MAINTENANCE,
                        BALANCER_ACTIONS
 };
+
+static inline bool balancer_action_is_of_rack(int action)
+{
+    return action == BALANCER_BEGIN_RACK_MAINTENANCE || action == BALANCER_END_RACK_MAINTENANCE;
+}
 
 enum { MAINTENANCE_MS_DEFAULT = 60 * 60 * 1000, MAINTENANCE_MS_MAX = 7 * 24 * MAINTENANCE_MS_DEFAULT };
 

@@ -253,7 +253,7 @@ static void end_marks(struct balancer *balancer, int64_t now_ms)
     for (size_t at = 0; map_next(&balancer->brokers, &at, &watched);) {
         const struct meta_broker *broker = image_broker(controller->image, watched->id);
         if (broker && broker->repairs_held_until_ms && broker->repairs_held_until_ms <= controller->wall_ms)
-            maintenance_end(controller, watched->id);
+            maintenance_end(controller, (struct maintenance_scope){.broker_id = watched->id});
         else if (broker && broker->removing)
             finish_removal(balancer, watched->id, now_ms);
     }

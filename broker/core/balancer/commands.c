@@ -46,16 +46,21 @@ bool broker_has_replicas(const struct image *image, int32_t id)
     return false;
 }
 
-static bool has_level(const struct command *command)
+static bool supports(const struct command *command, int16_t level)
 {
     struct buf why = {0};
-    bool is_supported = controller_supports_level(command->controller, CAIRN_BALANCER, &why);
+    bool is_supported = controller_supports_level(command->controller, level, &why);
 
     if (!is_supported)
         refuse(command, KE_UNSUPPORTED_VERSION,
                arena_str(command->call->arena, (struct str){(char *)why.data, (int32_t)why.size}));
     buf_free(&why);
     return is_supported;
+}
+
+static bool has_level(const struct command *command)
+{
+    return supports(command, CAIRN_BALANCER);
 }
 
 /* Before a mark changes. */
@@ -128,7 +133,7 @@ static bool inquire(const struct command *command, struct inquiry wanted)
     int64_t now_ms = command->call->now_ms;
     bool is_same = inquiry->is_open && inquiry->action == wanted.action &&
                    inquiry->broker_id == wanted.broker_id && inquiry->factor == wanted.factor &&
-                   uuid_eq(inquiry->topic_id, wanted.topic_id);
+                   inquiry->is_of_rack == wanted.is_of_rack && uuid_eq(inquiry->topic_id, wanted.topic_id);
     bool is_fresh = inquiry->is_open && now_ms - inquiry->asked_ms < ABANDONED_MS;
 
     command->response->is_pending = true;
@@ -283,18 +288,44 @@ static void cancel_removal(const struct command *command)
         set_removing(command, broker, false);
 }
 
-/* A broker that is down has stopped already, and is only given the time. */
-static bool may_stop(const struct command *command, const struct meta_broker *broker)
+/* For a rack, `broker_id` becomes its lowest one. Returns false after it has refused the command. */
+static bool find_scope(const struct command *command, struct maintenance_scope *scope)
 {
-    struct inquiry inquiry = {.action = BALANCER_BEGIN_MAINTENANCE, .broker_id = broker->id};
+    const struct alter_balancer_request *request = command->request;
+    const struct image *image = command->controller->image;
+    if (!balancer_action_is_of_rack(request->action)) {
+        *scope = (struct maintenance_scope){.broker_id = request->broker_id};
+        return find_broker(command) != NULL;
+    }
+
+    const struct image_broker *broker;
+    *scope = (struct maintenance_scope){.broker_id = -1, .rack = request->topic};
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
+        bool is_lower = scope->broker_id < 0 || broker->info.id < scope->broker_id;
+        if (is_lower && maintenance_covers(image, *scope, broker->info.id))
+            scope->broker_id = broker->info.id;
+    }
+
+    if (scope->broker_id < 0)
+        refuse(command, KE_BROKER_ID_NOT_REGISTERED,
+               STR("No broker is registered in that rack; `cairn cluster describe` lists the racks."));
+    return scope->broker_id >= 0 && supports(command, CAIRN_JOURNAL);
+}
+
+/* A broker that is down has stopped already, and is only given the time. */
+static bool may_stop(const struct command *command, struct maintenance_scope scope)
+{
+    struct inquiry inquiry = {.action = BALANCER_BEGIN_MAINTENANCE,
+                              .broker_id = scope.broker_id,
+                              .is_of_rack = !str_empty(scope.rack)};
     struct str why = STR_NULL;
-    if (broker->fenced && !ids_has(&command->call->voters->all, broker->id))
+    if (stop_has_happened(command->controller, command->call, scope))
         return true;
     if (!inquire(command, inquiry))
         return false;
 
-    enum stop_verdict verdict = stop_check(command->controller, command->call, broker->id,
-                                           command->balancer->inquiry.opened_ms, &why);
+    enum stop_verdict verdict =
+        stop_check(command->controller, command->call, scope, command->balancer->inquiry.opened_ms, &why);
     if (verdict == STOP_UNKNOWN)
         return false;
 
@@ -316,23 +347,22 @@ static void begin_maintenance(const struct command *command)
         return;
     }
 
-    const struct meta_broker *broker = find_broker(command);
-    if (!broker || !has_level(command) || !may_stop(command, broker))
+    struct maintenance_scope scope;
+    if (!find_scope(command, &scope) || !has_level(command) || !may_stop(command, scope))
         return;
 
     prepare_mark(command);
-    maintenance_begin(command->controller, command->request->broker_id,
-                      command->controller->wall_ms + duration_ms);
+    maintenance_begin(command->controller, scope, command->controller->wall_ms + duration_ms);
 }
 
 static void end_maintenance(const struct command *command)
 {
-    const struct meta_broker *broker = find_broker(command);
-    if (broker && !broker->repairs_held_until_ms)
+    struct maintenance_scope scope;
+    if (find_scope(command, &scope) && !maintenance_end(command->controller, scope))
         command->response->warning =
-            arena_printf(command->call->arena, "Broker %d is not in maintenance.", broker->id);
-    else if (broker)
-        maintenance_end(command->controller, broker->id);
+            str_empty(scope.rack)
+                ? arena_printf(command->call->arena, "Broker %d is not in maintenance.", scope.broker_id)
+                : STR("No broker of that rack is in maintenance.");
 }
 
 static void release_id(const struct command *command)
@@ -482,6 +512,8 @@ void balancer_alter(struct balancer *balancer, const struct balancer_call *call,
         [BALANCER_CANCEL_REMOVAL] = cancel_removal,
         [BALANCER_BEGIN_MAINTENANCE] = begin_maintenance,
         [BALANCER_END_MAINTENANCE] = end_maintenance,
+        [BALANCER_BEGIN_RACK_MAINTENANCE] = begin_maintenance,
+        [BALANCER_END_RACK_MAINTENANCE] = end_maintenance,
         [BALANCER_SET_REPLICATION] = set_replication,
         [BALANCER_CANCEL_ALL] = cancel_all,
         [BALANCER_RESUME] = resume,

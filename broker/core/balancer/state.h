@@ -4,6 +4,7 @@
 
 #include "broker/core/balancer/balancer.h"
 #include "broker/core/balancer/plan.h"
+#include "broker/core/controller/maintenance.h"
 
 struct watched_broker { /* One that is registered, or has replicas. */
     int32_t id;
@@ -35,6 +36,7 @@ struct inquiry {
     bool is_open;
     int8_t action;
     int32_t broker_id, factor;
+    bool is_of_rack; /* The command is for the whole rack of that broker. */
     struct uuid topic_id;
     int64_t opened_ms, asked_ms;   /* When the command was first and last sent. */
     uint64_t number;               /* Tells whether a trial plan is for this one. */
@@ -97,9 +99,12 @@ void inquiry_close(struct balancer *balancer);
 
 /* ---- stop_check.c ---- */
 enum stop_verdict { STOP_SAFE, STOP_UNSAFE, STOP_UNKNOWN };
-/* Whether the broker can be stopped, by what was heard since `since_ms`. STOP_UNSAFE sets `why`. */
+/* Whether the brokers can be stopped, by what was heard since `since_ms`. STOP_UNSAFE sets `why`. */
 enum stop_verdict stop_check(const struct controller *controller, const struct balancer_call *call,
-                             int32_t id, int64_t since_ms, struct str *why);
+                             struct maintenance_scope scope, int64_t since_ms, struct str *why);
+/* Whether all of them are fenced, and none is a voter. */
+bool stop_has_happened(const struct controller *controller, const struct balancer_call *call,
+                       struct maintenance_scope scope);
 
 /* ---- stalls.c ---- */
 const char *stall_cause_name(enum stall_cause cause);

@@ -2,6 +2,7 @@
 #include "broker/core/controller/maintenance.h"
 
 #include "broker/base/metadata/reach.h"
+#include "common/vec.h"
 
 bool maintenance_has(const struct image *image, int32_t broker_id)
 {
@@ -32,6 +33,14 @@ void maintenance_spare_leader(const struct controller *controller, struct meta_p
 
 static void mark(struct controller *controller, int32_t broker_id, int64_t until_ms)
 {
+    if (until_ms > 0)
+        log_event(controller->logger, LOG_INFO, "controller",
+                  "a broker is in maintenance; moving its partition leadership to other brokers",
+                  "broker=%d duration_ms=%lld", broker_id, (long long)(until_ms - controller->wall_ms));
+    else
+        log_event(controller->logger, LOG_INFO, "controller", "the maintenance of a broker has ended",
+                  "broker=%d", broker_id);
+
     struct meta_record record = {.type = META_BROKER, .broker = *image_broker(controller->image, broker_id)};
     record.broker.in_maintenance = until_ms > 0;
     record.broker.repairs_held_until_ms = until_ms;
@@ -58,22 +67,43 @@ static void hold_elections(struct controller *controller, int32_t broker_id)
         }
 }
 
-void maintenance_begin(struct controller *controller, int32_t broker_id, int64_t until_ms)
+bool maintenance_covers(const struct image *image, struct maintenance_scope scope, int32_t broker_id)
 {
-    verify(until_ms > 0);
-    log_event(controller->logger, LOG_INFO, "controller",
-              "a broker is in maintenance; moving its partition leadership to other brokers",
-              "broker=%d duration_ms=%lld", broker_id, (long long)(until_ms - controller->wall_ms));
+    if (str_empty(scope.rack))
+        return broker_id == scope.broker_id;
 
-    mark(controller, broker_id, until_ms);
-    hold_elections(controller, broker_id);
+    const struct meta_broker *broker = image_broker(image, broker_id);
+    return broker && str_eq(broker->rack, scope.rack);
 }
 
-void maintenance_end(struct controller *controller, int32_t broker_id)
+/* All brokers are marked before any election, so that no leadership moves from one of them to another. */
+static bool mark_all(struct controller *controller, struct maintenance_scope scope, int64_t until_ms)
 {
-    log_event(controller->logger, LOG_INFO, "controller", "the maintenance of a broker has ended",
-              "broker=%d", broker_id);
+    VEC(int32_t) ids = {0};
+    const struct image_broker *broker;
+    for (size_t at = 0; map_next(&controller->image->brokers, &at, &broker);) {
+        bool changes = until_ms > 0 || broker->info.repairs_held_until_ms > 0;
+        if (changes && maintenance_covers(controller->image, scope, broker->info.id))
+            vec_push(&ids, broker->info.id);
+    }
 
-    mark(controller, broker_id, 0);
-    hold_elections(controller, broker_id);
+    for (size_t i = 0; i < ids.count; i++)
+        mark(controller, ids.items[i], until_ms);
+    for (size_t i = 0; i < ids.count; i++)
+        hold_elections(controller, ids.items[i]);
+
+    bool has_marked = ids.count > 0;
+    vec_free(&ids);
+    return has_marked;
+}
+
+void maintenance_begin(struct controller *controller, struct maintenance_scope scope, int64_t until_ms)
+{
+    verify(until_ms > 0);
+    mark_all(controller, scope, until_ms);
+}
+
+bool maintenance_end(struct controller *controller, struct maintenance_scope scope)
+{
+    return mark_all(controller, scope, 0);
 }

@@ -18,6 +18,15 @@ static const char *fill_broker(const struct balancer_change *change, struct alte
     return NULL;
 }
 
+static const char *fill_rack(const struct balancer_change *change, struct alter_balancer_request *request)
+{
+    if (str_empty(change->rack))
+        return "the name of a rack must not be empty";
+
+    request->topic = change->rack;
+    return NULL;
+}
+
 static const char *fill_maintenance(const struct balancer_change *change,
                                     struct alter_balancer_request *request)
 {
@@ -26,7 +35,8 @@ static const char *fill_maintenance(const struct balancer_change *change,
     if (request->duration_ms <= 0 || request->duration_ms > MAINTENANCE_MS_MAX)
         return "the duration of a maintenance must be more than 0 and at most 7 days";
 
-    return fill_broker(change, request);
+    return balancer_action_is_of_rack(change->action) ? fill_rack(change, request)
+                                                      : fill_broker(change, request);
 }
 
 static const char *fill_replication(const struct balancer_change *change,
@@ -55,6 +65,8 @@ const char *balancer_change_request(const struct balancer_change *change,
     case BALANCER_CANCEL_REMOVAL:
     case BALANCER_RELEASE_ID:
     case BALANCER_END_MAINTENANCE: return fill_broker(change, request);
+    case BALANCER_END_RACK_MAINTENANCE: return fill_rack(change, request);
+    case BALANCER_BEGIN_RACK_MAINTENANCE:
     case BALANCER_BEGIN_MAINTENANCE: return fill_maintenance(change, request);
     case BALANCER_SET_REPLICATION: return fill_replication(change, request);
     default: return NULL;

@@ -34,7 +34,7 @@ struct balancer_change {
     bool has_duration; /* false: a maintenance lasts MAINTENANCE_MS_DEFAULT. */
     int64_t duration_ms;
     bool force;
-    struct str topic;
+    struct str topic, rack;
     int64_t replication_factor;
 };
 

@@ -2,6 +2,7 @@
 #include "broker/tools/cli/balancer_client.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/client/when.h"
+#include "common/shell_word.h"
 
 #include <stdio.h>
 
@@ -155,17 +156,16 @@ int cli_broker_release(const struct args *args)
 
 /* ---- maintenance ---- */
 
-static void print_maintenance_json(const struct broker_command *command,
-                                   const struct describe_balancer_response_broker *broker)
+#define MAINTENANCE_COLUMNS "broker is_in_maintenance is_safe_to_stop repairs_held_ms leaders"
+
+static void add_maintenance_row(struct table *table, const struct broker_command *command,
+                                const struct describe_balancer_response_broker *broker)
 {
-    struct table table =
-        table_of(command->args, "broker is_in_maintenance is_safe_to_stop repairs_held_ms leaders");
-    table_int(&table, command->id);
-    table_bool(&table, broker && broker->is_in_maintenance);
-    table_bool(&table, broker && broker->is_in_maintenance && !command->has_warned);
-    table_int(&table, broker ? broker->repairs_held_ms : 0);
-    table_int(&table, broker ? broker->leader_count : 0);
-    table_print(&table);
+    table_int(table, command->id);
+    table_bool(table, broker && broker->is_in_maintenance);
+    table_bool(table, broker && broker->is_in_maintenance && !command->has_warned);
+    table_int(table, broker ? broker->repairs_held_ms : 0);
+    table_int(table, broker ? broker->leader_count : 0);
 }
 
 static void print_maintenance(const struct broker_command *command,
@@ -180,40 +180,91 @@ static void print_maintenance(const struct broker_command *command,
         printf("It still leads %lld partitions that no other replica can lead. They are offline while it is "
                "down.\n",
                (long long)broker->leader_count);
-    printf("Its leaders return after a restart, or with `cairn broker maintenance %d --end`.\n", command->id);
 }
 
-int cli_broker_maintenance(const struct args *args)
+/* Reports on the broker `command->id`. Returns whether a maintenance that was to begin is over already. */
+static bool report_maintenance(const struct broker_command *command, const balancer_status *status,
+                               struct table *table)
 {
-    const char *duration = arg_text(args, "--for", NULL);
-    bool ends = arg_flag(args, "--end"), force = arg_flag(args, "--force");
-    if (ends && (duration || force)) {
-        fprintf(stderr, "cairn: use --end without --for and --force\n");
-        return 2;
-    }
-
-    const struct balancer_change change = {.action =
-                                               ends ? BALANCER_END_MAINTENANCE : BALANCER_BEGIN_MAINTENANCE,
-                                           .has_duration = duration != NULL,
-                                           .duration_ms = duration ? span_parse("--for", duration) : 0,
-                                           .force = force};
-    struct broker_command command =
-        begin(args, change, ends ? "end the maintenance of" : "begin the maintenance of");
-    const struct describe_balancer_response_broker *broker =
-        balancer_status_broker(balancer_client_describe(command.client, 0, &command.arena), command.id);
-
+    const struct describe_balancer_response_broker *broker = balancer_status_broker(status, command->id);
+    bool ends = arg_flag(command->args, "--end");
     bool is_over = !ends && !(broker && broker->is_in_maintenance);
     if (is_over)
         fprintf(stderr,
                 "cairn: the maintenance of broker %d has already ended, by a restart, its duration or "
                 "--end; run this command again before you stop it\n",
-                command.id);
+                command->id);
 
-    if (arg_json(args))
-        print_maintenance_json(&command, broker);
-    else if (ends && !command.has_warned)
-        printf("The maintenance of broker %d has ended.\n", command.id);
+    add_maintenance_row(table, command, broker);
+    if (table->json)
+        return is_over;
+
+    if (ends && !command->has_warned)
+        printf("The maintenance of broker %d has ended.\n", command->id);
     else if (!ends && !is_over)
-        print_maintenance(&command, broker);
+        print_maintenance(command, broker);
+    return is_over;
+}
+
+static int maintain_broker(const struct args *args, struct balancer_change change, struct table *table)
+{
+    bool ends = arg_flag(args, "--end");
+    change.action = ends ? BALANCER_END_MAINTENANCE : BALANCER_BEGIN_MAINTENANCE;
+    struct broker_command command =
+        begin(args, change, ends ? "end the maintenance of" : "begin the maintenance of");
+
+    bool is_over =
+        report_maintenance(&command, balancer_client_describe(command.client, 0, &command.arena), table);
+    if (!table->json && !ends && !is_over)
+        printf("Its leaders return after a restart, or with `cairn broker maintenance %d --end`.\n",
+               command.id);
     return end(&command, is_over);
+}
+
+static int maintain_rack(const struct args *args, struct balancer_change change, struct table *table)
+{
+    bool ends = arg_flag(args, "--end"), is_over = false;
+    change.action = ends ? BALANCER_END_RACK_MAINTENANCE : BALANCER_BEGIN_RACK_MAINTENANCE;
+    const struct alter_balancer_request request = balancer_client_request(&change);
+
+    struct broker_command command = {.args = args, .client = balancer_client_open(args)};
+    struct str what = arena_printf(&command.arena, "%s the maintenance of rack %.*s", ends ? "end" : "begin",
+                                   STR_ARG(change.rack));
+    command.has_warned = balancer_client_alter(command.client, &request, what);
+
+    const balancer_status *status = balancer_client_describe(command.client, 0, &command.arena);
+    const struct describe_cluster_response *cluster = cluster_brokers(command.client, true, &command.arena);
+    for (int32_t i = 0; i < cluster->brokers.count; i++) {
+        command.id = cluster->brokers.items[i].broker_id;
+        if (str_eq(cluster->brokers.items[i].rack, change.rack))
+            is_over |= report_maintenance(&command, status, table);
+    }
+
+    if (!table->json && !ends && !is_over)
+        printf("Their leaders return after a restart, or with `cairn broker maintenance --rack %s --end`.\n",
+               shell_word(&command.arena, change.rack));
+    return end(&command, is_over);
+}
+
+int cli_broker_maintenance(const struct args *args)
+{
+    const char *duration = arg_text(args, "--for", NULL), *rack = arg_text(args, "--rack", NULL);
+    bool force = arg_flag(args, "--force"), has_id = arg_operand(args, &(int){0}) != NULL;
+    if (has_id == (rack != NULL)) {
+        fprintf(stderr, "cairn: %s\n", has_id ? "use either ID or --rack" : "ID is missing; or use --rack");
+        return 2;
+    }
+    if (arg_flag(args, "--end") && (duration || force)) {
+        fprintf(stderr, "cairn: use --end without --for and --force\n");
+        return 2;
+    }
+
+    const struct balancer_change change = {.rack = str_of(rack),
+                                           .has_duration = duration != NULL,
+                                           .duration_ms = duration ? span_parse("--for", duration) : 0,
+                                           .force = force};
+    struct table table = table_of(args, MAINTENANCE_COLUMNS);
+    int status = rack ? maintain_rack(args, change, &table) : maintain_broker(args, change, &table);
+    table_print_if_json(&table);
+    return status;
 }

@@ -301,6 +301,7 @@ static const struct help_details details[] = {
     {"broker maintenance",
      "Prepare a broker for a restart: move its leaders away until then, and hold its repairs. It fails if "
      "stopping the broker would take a partition below min.insync.replicas or cost the quorum.",
+     "--rack RACK\tInstead of ID: check all brokers of that rack together, and mark all or none\n"
      "--for DURATION\tHow long to hold repairs, as in 30m or 4h (default 1h)\n"
      "--force\tOnly warn if it is not safe to stop\n"
      "--end\tEnd the maintenance, and move the leaders back\n",

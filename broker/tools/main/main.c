@@ -174,8 +174,9 @@ const struct command commands[] = {
     {"broker remove", cli_broker_remove, "ID [--cancel]",
      "Cordon and drain a broker, and exit with status 0 when it is safe to stop; it is unregistered once\n"
      "      it has stopped; the removal continues if the command is interrupted, until --cancel"},
-    {"broker maintenance", cli_broker_maintenance, "ID [--for DURATION] [--force] [--end]",
-     "Prepare a broker for a restart: move its leaders away, and hold its repairs for DURATION (default "
+    {"broker maintenance", cli_broker_maintenance, "[ID] [--rack RACK] [--for DURATION] [--force] [--end]",
+     "Prepare a broker or rack for a restart: move its leaders away, and hold its repairs for DURATION "
+     "(default "
      "1h);\n"
      "      fails if stopping it would take a partition below min.insync.replicas or cost the quorum, "
      "unless\n"

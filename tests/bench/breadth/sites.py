@@ -136,6 +136,7 @@ class Site:
         self.n, self.stack = n, stack
         self.names = numbered("x", n)
         self.last = self.names[-1]
+        self.rack = "a"
         self.layout: dict[str, int] = {}  # The scene's topics, with their numbers of partitions.
         self.topic_ids: dict[str, bytes] = {}
         self.row_stack = stack  # What is entered here ends with the current row.

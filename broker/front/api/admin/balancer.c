@@ -12,6 +12,8 @@ static void audit(const struct request *request)
         [BALANCER_CANCEL_REMOVAL] = "broker removal cancelled",
         [BALANCER_BEGIN_MAINTENANCE] = "broker maintenance started",
         [BALANCER_END_MAINTENANCE] = "broker maintenance ended",
+        [BALANCER_BEGIN_RACK_MAINTENANCE] = "rack maintenance started",
+        [BALANCER_END_RACK_MAINTENANCE] = "rack maintenance ended",
         [BALANCER_SET_REPLICATION] = "replication factor set",
         [BALANCER_CANCEL_ALL] = "balancer moves cancelled",
         [BALANCER_RESUME] = "balancer resumed",
@@ -27,6 +29,12 @@ static void audit(const struct request *request)
     else if (asked->action == BALANCER_BEGIN_MAINTENANCE)
         audit_request(request, AUDIT_CHANGE, event, "broker=%d duration_ms=%lld force=%s", asked->broker_id,
                       (long long)asked->duration_ms, asked->force ? "true" : "false");
+    else if (asked->action == BALANCER_BEGIN_RACK_MAINTENANCE)
+        audit_request(request, AUDIT_CHANGE, event, "rack=%.*s duration_ms=%lld force=%s",
+                      STR_ARG(audit_text(asked->topic)), (long long)asked->duration_ms,
+                      asked->force ? "true" : "false");
+    else if (asked->action == BALANCER_END_RACK_MAINTENANCE)
+        audit_request(request, AUDIT_CHANGE, event, "rack=%.*s", STR_ARG(audit_text(asked->topic)));
     else if (asked->action == BALANCER_CANCEL_ALL || asked->action == BALANCER_RESUME ||
              asked->action == BALANCER_CONFIRM_RECOVERY || asked->action == BALANCER_CONFIRM_STORE)
         audit_request(request, AUDIT_CHANGE, event, "resource_type=%s", "CLUSTER");

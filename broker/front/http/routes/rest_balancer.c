@@ -110,14 +110,30 @@ static void cancel_removal(struct rest_call *call)
     begin_change(call, &change, "");
 }
 
-static void begin_maintenance(struct rest_call *call)
+static void begin_maintenance_of(struct rest_call *call, struct balancer_change change)
 {
-    struct balancer_change change = change_of_broker(call, BALANCER_BEGIN_MAINTENANCE);
     change.has_duration = true;
     change.duration_ms = rest_member_int(call, call->body, "durationMs",
                                          (struct rest_range){1, MAINTENANCE_MS_MAX, MAINTENANCE_MS_DEFAULT});
     change.force = rest_member_bool(call, call->body, "force", false);
     begin_change(call, &change, "durationMs,force");
+}
+
+static void begin_maintenance(struct rest_call *call)
+{
+    begin_maintenance_of(call, change_of_broker(call, BALANCER_BEGIN_MAINTENANCE));
+}
+
+static void begin_rack_maintenance(struct rest_call *call)
+{
+    begin_maintenance_of(
+        call, (struct balancer_change){.action = BALANCER_BEGIN_RACK_MAINTENANCE, .rack = call->params[0]});
+}
+
+static void end_rack_maintenance(struct rest_call *call)
+{
+    struct balancer_change change = {.action = BALANCER_END_RACK_MAINTENANCE, .rack = call->params[0]};
+    begin_change(call, &change, "");
 }
 
 static void end_maintenance(struct rest_call *call)
@@ -152,6 +168,8 @@ const struct rest_route rest_balancer_routes[] = {
     {"DELETE", "/v1/brokers/{id}/removal", cancel_removal},
     {"PUT", "/v1/brokers/{id}/maintenance", begin_maintenance},
     {"DELETE", "/v1/brokers/{id}/maintenance", end_maintenance},
+    {"PUT", "/v1/racks/{rack}/maintenance", begin_rack_maintenance},
+    {"DELETE", "/v1/racks/{rack}/maintenance", end_rack_maintenance},
     {"PUT", "/v1/topics/{topic}/replication-factor", set_replication},
     {0},
 };
