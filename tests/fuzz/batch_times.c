@@ -1,10 +1,27 @@
-/* batch_times.c - a batch whose timestamps are read for a share group with a delay. */
+/* batch_times.c - a batch whose timestamps, and missing offsets, are read for a share group. */
 #include "broker/coordinators/share/batch_times.h"
+#include "broker/coordinators/share/sight.h"
 #include "common/check.h"
 #include "common/mem.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { UNPACKED_MAX = 1 << 20 };
+
+static void check_holes(const struct record_batch *batch)
+{
+    struct sight sight = {0};
+    int64_t next = batch->base_offset;
+    (void)holes_add(&sight, batch);
+
+    for (size_t i = 0; i < sight.holes.count; i++) {
+        const struct share_found *hole = &sight.holes.items[i];
+        verify(hole->first >= next && hole->first <= hole->last);
+        next = hole->last + 1;
+    }
+
+    verify(next <= batch_last_offset(batch) + 1);
+    vec_free(&sight.holes);
+}
 
 void fuzz_batch_times(const uint8_t *data, size_t size)
 {
@@ -24,6 +41,9 @@ void fuzz_batch_times(const uint8_t *data, size_t size)
         }
         verify(next <= times.last + 1 && times.last <= batch_last_offset(&batch));
     }
+
+    if (is_stored)
+        check_holes(&batch);
 
     vec_free(&times.ranges);
     mem_free(source);

@@ -17,8 +17,7 @@ static void add_hole(struct sight *sight, int64_t first, int64_t last)
         vec_push(&sight->holes, ((struct share_found){first, last, true}));
 }
 
-/* Returns the bytes that it has decompressed. A batch that cannot be read to its end has no known holes. */
-static size_t add_holes(struct sight *sight, const struct record_batch *batch)
+size_t holes_add(struct sight *sight, const struct record_batch *batch)
 {
     struct record_iter iter;
     struct record record;
@@ -60,7 +59,7 @@ void holes_find(const struct plog_slice *slice, int32_t *looks, struct sight *si
         struct record_batch batch;
         if (!slice->file->ops->read(slice->file, slice->pos + begin, data, size, &got) &&
             !batch_view(data, got, &batch))
-            work += add_holes(sight, &batch);
+            work += holes_add(sight, &batch);
         mem_free(data);
 
         int32_t cost = (int32_t)(work / LOOK_BYTES);

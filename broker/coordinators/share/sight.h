@@ -33,6 +33,9 @@ int64_t delays_timestamp_max(const struct share *share);
 NODISCARD enum err delays_find(struct share_leader *leader, int64_t from, int32_t *looks,
                                struct sight *sight);
 
+/* Returns the bytes that it has decompressed. A batch that cannot be read to its end has no known holes. */
+size_t holes_add(struct sight *sight, const struct record_batch *batch);
+
 /* Fills sight->holes from sight->sparse. Without looks left it shortens sight->found, but not to nothing. */
 void holes_find(const struct plog_slice *slice, int32_t *looks, struct sight *sight);
 
