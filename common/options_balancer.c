@@ -10,6 +10,8 @@ const struct option balancer_options[] = {
      .doc = "Whether the active controller replaces lost replicas, relieves full disks, repairs rack spread and fills new brokers."},
     {.name = "balancer.heal.broker.failure.threshold.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "900000", .min = -1, .max = INT64_MAX,
      .doc = "How long a broker is down, or a disk has failed, before the balancer replaces its replicas. -1 means never."},
+    {.name = "balancer.heal.rack.failure.threshold.ms", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "14400000", .min = -1, .max = INT64_MAX,
+     .doc = "How long a broker is down, or a disk has failed, before a repair may leave a partition in fewer racks. A partition below min.insync.replicas does not wait for it. -1 means never."},
     {.name = "balancer.heal.uneven.load.trigger", .type = OPTION_STRING, .scope = OPTION_DYNAMIC, .value = "EMPTY_BROKER", .choices = "EMPTY_BROKER|ANY_UNEVEN_LOAD",
      .doc = "When the balancer evens out the brokers: when one is nearly empty, or also when one is 20% off the average."},
     {.name = "balancer.uneven.min.bytes", .type = OPTION_LONG, .scope = OPTION_DYNAMIC, .value = "67108864", .min = 0, .max = 1125899906842624,

@@ -336,7 +336,10 @@ static void on_fault(struct timer *timer)
         fault = FAULT_ROT;
     if (world->plan.faults[FAULT_DISK] && world_draw(world, 4) == 0)
         fault = FAULT_DISK;
-    if (world->plan.faults[fault])
+    uint64_t rack = balancer_racks_draw_cut(world);
+    if (rack)
+        cut_between(world, rack, true);
+    else if (world->plan.faults[fault])
         strike(world, fault);
     timer_set(&world->events, timer,
               world->now_us + 1 + (int64_t)world_draw(world, (uint64_t)world->plan.fault_ms * 2000));

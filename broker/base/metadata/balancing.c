@@ -85,6 +85,8 @@ struct balancer_settings balancer_settings_of(const struct settings *settings)
         .is_enabled = strcasecmp(value_of(settings, PREFIX "enable", true), "true") == 0,
         .evens_any_load = strcmp(trigger, "ANY_UNEVEN_LOAD") == 0,
         .threshold_ms = fields_number(value_of(settings, PREFIX "heal.broker.failure.threshold.ms", true)),
+        .rack_threshold_ms =
+            fields_number(value_of(settings, PREFIX "heal.rack.failure.threshold.ms", false)),
         .uneven_bytes_min = fields_number(value_of(settings, PREFIX "uneven.min.bytes", false)),
         .throttle_bytes = throttle_of(settings),
         .disk_load_max = strtod(value_of(settings, PREFIX "disk.max.load", true), NULL),

@@ -60,8 +60,9 @@ enum { MAINTENANCE_MS_DEFAULT = 60 * 60 * 1000, MAINTENANCE_MS_MAX = 7 * 24 * MA
 
 struct balancer_settings {
     bool is_enabled;
-    bool evens_any_load;  /* ANY_UNEVEN_LOAD. */
-    int64_t threshold_ms; /* -1: never. */
+    bool evens_any_load;       /* ANY_UNEVEN_LOAD. */
+    int64_t threshold_ms;      /* -1: never. */
+    int64_t rack_threshold_ms; /* For a repair that leaves a partition in fewer racks; -1: never. */
     int64_t uneven_bytes_min;
     int64_t throttle_bytes; /* A second; -1: there is no throttle. */
     double disk_load_max;

@@ -170,7 +170,8 @@ static void start(struct balancer *balancer, const struct planned_move *move, in
     log_move(balancer, move, topic);
     take_room(balancer, move, state);
     count_move(balancer, state, -1);
-    if (move->reason == MOVE_BALANCE && !move->is_withdrawal)
+    /* Moves for racks add only followers, so evening out has to follow them, also after a failover. */
+    if (move->reason >= MOVE_RACK && !move->is_withdrawal)
         balancer_set_flag(balancer, BALANCER_EVENING, true);
     controller_move(controller, topic, move->key.index, &move->target, (uint8_t)move->reason);
 

@@ -1,5 +1,7 @@
 /* needed.c - the second goal: lost replicas, brokers that are being removed, replication factors. */
+#include "broker/base/metadata/min_isr.h"
 #include "broker/core/balancer/planner.h"
+#include "common/marks.h"
 #include "common/minmax.h"
 
 #include <stdlib.h>
@@ -146,6 +148,22 @@ static bool drop_replicas(struct planner *planner, int32_t index, int32_t factor
 
 /* ---- other and more replicas ---- */
 
+/* A rack usually returns. Until its threshold, only a partition that takes no writes gives one up. */
+static bool waits_for_rack(const struct planner *planner, int32_t index, int32_t slot, int32_t home)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    bool takes_writes = state->isr.count >= min_isr_of(planner_topic(planner, index)->min_isr, state);
+    if (!takes_writes || broker_in(planner, index, slot)->is_rack_given_up ||
+        balance_crowd(planner->work, index, slot) > 0)
+        return false;
+
+    struct str rack = planner->plan->brokers.items[home].rack;
+    for (int32_t i = 0; rack.size >= 0 && i < planner->balance.partitions[index].after.count; i++)
+        if (i != slot && str_eq(broker_in(planner, index, i)->rack, rack))
+            return true;
+    return false;
+}
+
 static bool put_replica(struct planner *planner, int32_t index, int32_t slot, struct stall stall)
 {
     const struct meta_partition *state = planner->partitions[index].state;
@@ -159,6 +177,12 @@ static bool put_replica(struct planner *planner, int32_t index, int32_t slot, st
         count += !ids_has(&avoided, placed->after.ids[i]);
 
     int32_t home = count < REPLICAS_MAX ? balance_find_home(planner->work, index, slot, &avoided) : -1;
+    if (home >= 0 && stall.reason == MOVE_REPAIR && waits_for_rack(planner, index, slot, home)) {
+        mark_reached("balancer", "a repair waits for a rack");
+        stall.cause = STALL_WAITING_FOR_RACK;
+        planner_stall(planner, index, stall);
+        return false;
+    }
     if (home >= 0) {
         balance_put(planner->work, index, slot, home);
         return true;

@@ -7,7 +7,7 @@
  *   2. Replace lost replicas, drain brokers that are being removed, and change replication factors.
  *   3. Relieve disks above the limit.
  *   4. Repair rack spread.
- *   5. Even out bytes and replicas, and then leaders.
+ *   5. Even out bytes and replicas, and then leaders. This also follows any move of goal 4.
  *
  * The last two wait until the cluster is healthy. Loads are the image's assignment times the reported sizes,
  * and a running move counts in full at its target, so an old report cannot cause a move twice.
@@ -53,6 +53,7 @@ struct plan_broker {
     bool is_removing, is_cordoned;
     bool was_empty;              /* While the cluster had partitions, and it has not been filled since. */
     enum repair_wait repair;     /* Of all its replicas if it is down, otherwise of the offline ones. */
+    bool is_rack_given_up;       /* Its repairs may leave a partition in fewer racks. */
     struct usage_report *report; /* NULL: there is no recent one. */
     bool is_relieving; /* A disk has not yet come down to its goal. balancer_plan_run() sets it again. */
 
@@ -105,6 +106,7 @@ enum stall_cause {
     STALL_WAITING_FOR_SIZES,
     STALL_WAITING_FOR_BROKERS,
     STALL_WAITING_FOR_THRESHOLD,
+    STALL_WAITING_FOR_RACK,
     STALL_MAINTENANCE,
     STALL_CAUSES
 };

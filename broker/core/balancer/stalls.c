@@ -57,6 +57,10 @@ static const struct cause {
                                    true},
     [STALL_WAITING_FOR_THRESHOLD] = {"waiting_for_threshold",
                                      "balancer.heal.broker.failure.threshold.ms has not passed", NULL, true},
+    [STALL_WAITING_FOR_RACK] =
+        {"waiting_for_rack",
+         "that would leave fewer racks, and balancer.heal.rack.failure.threshold.ms has not passed", NULL,
+         true},
     [STALL_MAINTENANCE] = {"maintenance", "its maintenance holds repairs", NULL, true},
 };
 

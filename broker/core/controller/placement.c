@@ -3,10 +3,11 @@
  *
  * The brokers stand in a ring in which racks alternate. Each partition is led by the one after the last
  * leader, so leaders are spread evenly; followers go to new racks first, and there to whoever has least. The
- * first leader is drawn, so that small topics do not all sit on the first brokers.
+ * first leader is drawn, so that small topics do not all sit on the first brokers. While a whole rack is
+ * absent, absent_racks.h applies.
  */
 #include "broker/base/metadata/cordons.h"
-#include "broker/base/metadata/reach.h"
+#include "broker/core/controller/absent_racks.h"
 #include "broker/core/controller/controller.h"
 
 struct ring {
@@ -113,11 +114,6 @@ void place_partitions(const struct meta_broker **brokers, int32_t count, const s
     mem_free(ring.racks);
 }
 
-static bool is_avoided(const struct image *image, const struct meta_broker *broker)
-{
-    return is_away(broker) || broker_reach(image, broker->id) == REACH_NO;
-}
-
 const char *controller_place(struct controller *controller, int32_t first, int32_t partitions,
                              int32_t replicas, struct id_list *placed, struct arena *arena)
 {
@@ -127,7 +123,7 @@ const char *controller_place(struct controller *controller, int32_t first, int32
     for (int away = 0; away < 2 && (ring.count < replicas || !away); away++) {
         struct image_broker *broker;
         for (size_t at = 0; map_next(&controller->image->brokers, &at, &broker);)
-            if (is_avoided(controller->image, &broker->info) == away &&
+            if (broker_is_absent(controller->image, &broker->info) == away &&
                 !broker_is_cordoned(controller->image, &broker->info))
                 ring.brokers[ring.count++] = &broker->info;
     }

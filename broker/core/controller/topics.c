@@ -5,6 +5,7 @@
 
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/base/metadata/min_isr.h"
+#include "broker/core/controller/absent_racks.h"
 #include "broker/core/controller/created_configs.h"
 #include "broker/core/controller/default_factor.h"
 #include "common/minmax.h"
@@ -105,6 +106,16 @@ static struct next_topic asked_topic(const struct controller *controller,
     return next;
 }
 
+/* Places the topic's partitions from `first` on. Returns why it cannot, or NULL. */
+static const char *place(struct controller *controller, const struct next_topic *topic, int32_t first,
+                         struct arena *arena, struct id_list *placed)
+{
+    if (absent_racks_place(controller, topic, first, arena, placed))
+        return NULL;
+    return controller_place(controller, first, topic->partition_count - first, topic->replication_factor,
+                            placed, arena);
+}
+
 static int16_t plan_topic(struct controller *controller, const struct create_topics_request_topic *asked,
                           struct arena *arena, struct plan *plan, struct str *message)
 {
@@ -117,8 +128,7 @@ static int16_t plan_topic(struct controller *controller, const struct create_top
         return refuse(message, KE_INVALID_REPLICATION_FACTOR,
                       STR("Replication factor must be larger than 0, or -1 to use the default value."));
     plan->placed = arena_zalloc(arena, (size_t)plan->topic.partition_count * sizeof *plan->placed);
-    const char *why = controller_place(controller, 0, plan->topic.partition_count,
-                                       plan->topic.replication_factor, plan->placed, arena);
+    const char *why = place(controller, &plan->topic, 0, arena, plan->placed);
     return why ? refuse(message, KE_INVALID_REPLICATION_FACTOR, str_of(why)) : KE_NONE;
 }
 
@@ -455,7 +465,7 @@ int16_t controller_add_partitions(struct controller *controller,
                     STR("New partitions must have the same replication factor as the existing ones."));
         }
     } else {
-        const char *why = controller_place(controller, old, more, replicas, placed, arena);
+        const char *why = place(controller, &next, old, arena, placed);
         if (why)
             return refuse(message, KE_INVALID_REPLICATION_FACTOR, str_of(why));
     }

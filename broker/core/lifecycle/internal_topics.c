@@ -5,6 +5,7 @@
 #include "broker/base/metadata/cordons.h"
 #include "broker/base/metadata/min_isr.h"
 #include "broker/base/metadata/registry_topic.h"
+#include "broker/core/controller/absent_racks.h"
 #include "broker/core/controller/default_factor.h"
 #include "broker/core/quorum/quorum.h"
 #include "broker/core/replica/replicas.h"
@@ -51,38 +52,12 @@ static struct candidates find_candidates(const struct image *image, struct arena
     return found;
 }
 
-static bool has_rack(const struct image *image, const struct id_list *replicas, struct str rack)
-{
-    for (int32_t i = 0; i < replicas->count && rack.size >= 0; i++) {
-        const struct meta_broker *broker = image_broker(image, replicas->ids[i]);
-        if (broker && str_eq(broker->rack, rack))
-            return true;
-    }
-    return false;
-}
-
-/* Other racks first. Each partition and topic begins its search at another broker, which spreads them. */
-static struct id_list grow(const struct image *image, const struct meta_partition *partition,
-                           struct candidates candidates, int32_t wanted)
-{
-    struct id_list replicas = partition->replicas;
-    int32_t first = partition->index + partition->topic_id.bytes[0];
-    for (int32_t i = 0; i < 2 * candidates.count && replicas.count < wanted; i++) {
-        const struct meta_broker *broker = candidates.brokers[(first + i) % candidates.count];
-        if (!ids_has(&replicas, broker->id) &&
-            (i >= candidates.count || !has_rack(image, &replicas, broker->rack)))
-            ids_add(&replicas, broker->id);
-    }
-    verify(replicas.count == wanted);
-    verify(replicas.ids[0] == partition->replicas.ids[0]);
-    return replicas;
-}
-
 /* The moves of one check. */
 struct plan {
     struct internal_growth *growth;
     struct arena arena;
     struct candidates candidates;
+    struct broker_group absent_racks;
     VEC(topic_moves) topics;
     int32_t moving; /* The partitions in `topics`. */
 };
@@ -93,14 +68,47 @@ struct target {
     const char *config; /* It would set the factor. */
 };
 
+/* Each partition and topic begins its search at another broker, which spreads them. */
+static void add_candidates(const struct plan *plan, const struct meta_partition *partition, int32_t wanted,
+                           bool may_share_rack, struct id_list *replicas)
+{
+    int32_t first = partition->index + partition->topic_id.bytes[0];
+    for (int32_t i = 0; i < plan->candidates.count && replicas->count < wanted; i++) {
+        const struct meta_broker *broker = plan->candidates.brokers[(first + i) % plan->candidates.count];
+        if (!ids_has(replicas, broker->id) &&
+            (may_share_rack || !replicas_have_rack(plan->growth->view->image, replicas, broker->rack)))
+            ids_add(replicas, broker->id);
+    }
+}
+
+/* Other racks come first. A place stays free for each absent rack, if that leaves a replica to spare. */
+static struct id_list grow(const struct plan *plan, const struct meta_partition *partition, int32_t factor,
+                           int32_t min_isr_setting)
+{
+    struct id_list replicas = partition->replicas;
+    int32_t wanted = min_of(plan->candidates.count, factor), limit = factor;
+    add_candidates(plan, partition, wanted, false, &replicas);
+
+    for (int32_t i = 0; i < plan->absent_racks.count; i++)
+        limit -=
+            !replicas_have_rack(plan->growth->view->image, &replicas, plan->absent_racks.brokers[i]->rack);
+    while (limit < wanted && limit <= min_isr_for(min_isr_setting, limit))
+        limit++;
+    add_candidates(plan, partition, min_of(limit, wanted), true, &replicas);
+
+    verify(replicas.count >= min_of(limit, wanted));
+    verify(replicas.ids[0] == partition->replicas.ids[0]);
+    return replicas;
+}
+
 /* Plans the partitions that this broker leads. Returns the fewest replicas that a partition has, or 0. */
 static int32_t plan_topic(struct plan *plan, const struct topic *topic, struct target target)
 {
     const struct internal_growth *growth = plan->growth;
     int32_t wanted = min_of(plan->candidates.count, target.factor);
-    int32_t min_isr = min_isr_for(min_isr_config(&growth->view->settings, str_of(topic->name)), wanted);
+    int32_t min_isr_setting = min_isr_config(&growth->view->settings, str_of(topic->name));
     /* With no replica to spare, writes would need every one of these brokers. */
-    if (wanted < target.factor && wanted <= min_isr)
+    if (wanted < target.factor && wanted <= min_isr_for(min_isr_setting, wanted))
         return 0;
 
     topic_moves moves = {.name = str_of(topic->name)};
@@ -113,11 +121,15 @@ static int32_t plan_topic(struct plan *plan, const struct topic *topic, struct t
             meta_is_moving(partition) || plan->moving == MOVES_MAX)
             continue;
 
+        struct id_list grown = grow(plan, partition, target.factor, min_isr_setting);
+        if (grown.count == has)
+            continue;
+
         if (count == 0)
             wire_array(&plan->arena, &moves.partitions, alter_partition_reassignments_request_partition,
                        topic->partition_count - i);
         struct id_list *replicas = arena_alloc(&plan->arena, sizeof *replicas);
-        *replicas = grow(growth->view->image, partition, plan->candidates, wanted);
+        *replicas = grown;
         moves.partitions.items[count++] =
             (struct alter_partition_reassignments_request_partition){i, {replicas->ids, replicas->count}};
         plan->moving++;
@@ -201,6 +213,7 @@ static void check_topics(struct timer *timer)
     verify(!growth->is_calling);
     if (growth->runtime->state == NODE_RUNNING && quorum_is_fresh(growth->quorum)) {
         plan.candidates = find_candidates(growth->view->image, &plan.arena);
+        plan.absent_racks = attendance_of(growth->view->image, &plan.arena).absent_racks;
         for (int i = 0; i < GROWING_TOPICS; i++)
             plan_internal(&plan, i);
         plan_marked(&plan);

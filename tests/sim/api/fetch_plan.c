@@ -5,7 +5,7 @@
 
 const char *fetch_plan_rack(const struct world *world, int machine)
 {
-    static const char *const racks[] = {"r0", "r1", "r2"};
+    static const char *const racks[FETCH_PLAN_RACKS] = {"r0", "r1", "r2"};
     return plan_has(&world->plan, WITH_FOLLOWER_FETCHING) ? racks[(size_t)machine % countof(racks)] : "";
 }
 

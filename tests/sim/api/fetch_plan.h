@@ -4,6 +4,8 @@
 
 #include "tests/sim/world.h"
 
+enum { FETCH_PLAN_RACKS = 3 };
+
 /* Of a broker or a client. It is empty in a seed without follower fetching. */
 const char *fetch_plan_rack(const struct world *world, int machine);
 void fetch_plan_settings(const struct machine *machine, struct buf *out);

@@ -1,5 +1,5 @@
 /*
- * balancer.h - seeds in which the balancer moves replicas, and what must hold for it (B1 to B5).
+ * balancer.h - seeds in which the balancer moves replicas, and what must hold for it (B1 to B6).
  *
  * WHY. The balancer acts on reports that are seconds old, while producers write. So what it may do is checked
  * all the time, and what it must achieve is checked when the faults have ended and the sizes stand still.
@@ -8,6 +8,7 @@
  *   balancer_faults.c   lost, late, failed          balancer_disks.c    disks of limited size: B4
  *   balancer_admin.c    its requests: A1            balancer_goals.c    what is left to do: B1, B2
  *   balancer_ending.c   an operator's tasks on a calm cluster
+ *   balancer_racks.c    whole racks are cut off: B6
  *
  * A lost broker and a failed disk outlast the other faults, until B1 holds without them. Then they return and
  * all marks are taken back, because the rest of a run needs every node. The balancer stays on.
@@ -32,9 +33,11 @@ struct sent_change { /* A client has asked for this. Requests name their topic, 
 };
 
 struct moved_partition {
-    uint64_t dropped;  /* A bit for each broker whose replica the balancer has ever taken away. */
-    uint64_t leaving;  /* The same for those that were leaving when the controller was last seen. */
-    int64_t still_end; /* Its committed end when B4's exact check began. */
+    uint64_t dropped;   /* A bit for each broker whose replica the balancer has ever taken away. */
+    uint64_t leaving;   /* The same for those that were leaving when the controller was last seen. */
+    int32_t rack_count; /* Of its target, when the controller was last seen. */
+    bool took_writes;   /* It had min.insync.replicas in sync then. */
+    int64_t still_end;  /* Its committed end when B4's exact check began. */
 };
 
 struct seen_broker {  /* In the image of the active controller, which includes what is not committed. */
@@ -64,6 +67,7 @@ struct balancer_admin {
 struct balancer_truth {
     struct world *world;
     VEC(struct sent_change) changes;
+    struct map placed_by_hand;        /* The names of topics for which a client has sent an assignment. */
     uint64_t asked[BALANCER_ACTIONS]; /* A bit for each broker that a request with this action has named. */
     struct map partitions;            /* struct place -> struct moved_partition */
     struct seen_broker brokers[MACHINES_MAX + 1];
@@ -109,6 +113,15 @@ bool balancer_faults_hold_voter(const struct world *world);      /* The quorum c
 void balancer_faults_lose(struct balancer_truth *truth, int id); /* It stays down from its next end on. */
 void balancer_faults_mend(struct balancer_truth *truth); /* The lost broker and the failed disk return. */
 struct machine *balancer_faults_controller(struct world *world); /* NULL: none is active. */
+
+/* ---- balancer_racks.c ---- */
+
+/* The nodes of a rack to cut off in place of the next fault, or 0. It draws nothing in seeds without racks.
+ */
+uint64_t balancer_racks_draw_cut(struct world *world);
+int32_t balancer_racks_count(const struct image *image, const struct id_list *ids);
+void balancer_racks_on_request(struct balancer_truth *truth, int16_t key, const void *request);
+void balancer_racks_check_new(const struct balancer_truth *truth, const struct meta_partition *state);
 
 /* ---- balancer_disks.c ---- */
 

@@ -169,16 +169,6 @@ void balancer_goals_await(struct balancer_truth *truth)
     buf_free(&why);
 }
 
-static int32_t count_racks(const struct image *image, const struct id_list *ids)
-{
-    uint64_t racks = 0;
-    for (int32_t i = 0; i < ids->count; i++) {
-        struct str rack = image_broker(image, ids->ids[i])->rack;
-        racks |= rack.size > 0 ? broker_bit(rack.data[rack.size - 1] - '0') : 0;
-    }
-    return __builtin_popcountll(racks);
-}
-
 void balancer_goals_check_spread(struct balancer_truth *truth)
 {
     const struct world *world = truth->world;
@@ -198,13 +188,13 @@ void balancer_goals_check_spread(struct balancer_truth *truth)
             !excused(replicas < 2 * all.count, "B1: a broker is empty in a cluster with few replicas"))
             world_fail(world, "B1", "n%d stays empty, and the others have %d replicas", all.ids[i], replicas);
 
-    int32_t racks = count_racks(image, &all);
+    int32_t racks = balancer_racks_count(image, &all);
     for (size_t at = 0; map_next(&image->topics, &at, &topic);)
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct id_list *ids = &topic->partitions[i].replicas;
-            if (count_racks(image, ids) < (racks < ids->count ? racks : ids->count))
+            if (balancer_racks_count(image, ids) < (racks < ids->count ? racks : ids->count))
                 world_fail(world, "B1", "the %d replicas of %s-%d stay in %d of %d racks", ids->count,
-                           topic->name, i, count_racks(image, ids), racks);
+                           topic->name, i, balancer_racks_count(image, ids), racks);
         }
 }
 
@@ -213,7 +203,7 @@ void balancer_goals_check_spread(struct balancer_truth *truth)
 int64_t balancer_goals_rest_us(const struct world *world)
 {
     const struct plan *plan = &world->plan;
-    return (int64_t)(plan->balancer.threshold_ms + 4 * plan->heartbeat_ms) * 1000 + PLANNING_US;
+    return (int64_t)(balancer_plan_rack_threshold_ms(plan) + 4 * plan->heartbeat_ms) * 1000 + PLANNING_US;
 }
 
 static bool is_moving(const struct image *image)

@@ -1,12 +1,13 @@
 /* balancer_plan.c - see balancer_plan.h. */
 #include "tests/sim/balancer/balancer_plan.h"
 
+#include "tests/sim/api/fetch_plan.h"
 #include "tests/sim/world.h"
 
 #define PICK(...) \
     ((const int[]){__VA_ARGS__})[prng_below(prng, sizeof((const int[]){__VA_ARGS__}) / sizeof(int))]
 
-enum { THROTTLE_MIN = 8192, DISK_MIN = 256 << 10 };
+enum { THROTTLE_MIN = 8192, DISK_MIN = 256 << 10, RACK_WAIT_MS = 4000 };
 
 static int any_broker(const struct plan *plan, struct prng *prng)
 {
@@ -70,6 +71,18 @@ void plan_add_balancer(struct plan *plan, struct prng *prng)
     draw_events(plan, prng);
 }
 
+int balancer_plan_racks(const struct plan *plan)
+{
+    if (!plan_has(plan, WITH_BALANCER))
+        return 0;
+    return plan_has(plan, WITH_FOLLOWER_FETCHING) ? FETCH_PLAN_RACKS : plan->balancer.racks;
+}
+
+int balancer_plan_rack_threshold_ms(const struct plan *plan)
+{
+    return plan->balancer.threshold_ms + (balancer_plan_racks(plan) ? RACK_WAIT_MS : 0);
+}
+
 void balancer_plan_settings(const struct machine *machine, struct buf *out)
 {
     const struct balancer_plan *plan = &machine->world->plan.balancer;
@@ -85,6 +98,9 @@ void balancer_plan_settings(const struct machine *machine, struct buf *out)
                plan->disk_percent);
     if (plan->throttle_bytes)
         buf_printf(out, "balancer.throttle.bytes.per.second=%lld\n", (long long)plan->throttle_bytes);
+    if (balancer_plan_racks(&machine->world->plan))
+        buf_printf(out, "balancer.heal.rack.failure.threshold.ms=%d\n",
+                   balancer_plan_rack_threshold_ms(&machine->world->plan));
     if (plan->racks)
         buf_printf(out, "broker.rack=r%d\n", machine->number % plan->racks);
 }

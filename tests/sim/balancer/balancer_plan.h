@@ -28,6 +28,9 @@ struct balancer_plan {
 };
 
 void plan_add_balancer(struct plan *plan, struct prng *prng);
+int balancer_plan_racks(
+    const struct plan *plan); /* Node N is in rack N % this. 0: no racks, or no balancer. */
+int balancer_plan_rack_threshold_ms(const struct plan *plan); /* Without racks, the broker's threshold. */
 void balancer_plan_settings(const struct machine *machine, struct buf *out);
 void balancer_plan_print(const struct plan *plan, struct buf *out);
 

@@ -4,8 +4,8 @@
  * B5 compares each committed record with the state before it. The times of B3 are taken from the active
  * controller's own image, because a commit can take longer than the threshold.
  *
- *   B3  no repair is decided before the threshold, or while a maintenance holds it; a rolling restart moves
- *       nothing
+ *   B3  no repair is decided before the threshold, or while a maintenance holds it; none takes a rack from a
+ *       partition that takes writes before the rack's threshold; a rolling restart moves nothing
  *   B5  the balancer moves no partition without a leader, and none to a broker that is fenced or being
  *       removed; it touches no manual reassignment; off or paused, it starts only what a command needs; it
  *       changes a replication factor, marks a broker or unregisters one only at a client's request; it drops
@@ -13,6 +13,7 @@
  */
 #include "tests/sim/balancer/balancer.h"
 
+#include "broker/base/metadata/min_isr.h"
 #include "broker/core/controller/controller.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
@@ -47,6 +48,7 @@ void balancer_truth_end(struct world *world)
     for (size_t at = 0; map_next(&truth->partitions, &at, &partition);)
         mem_free(partition);
     map_free(&truth->partitions);
+    map_free(&truth->placed_by_hand);
     vec_free(&truth->changes);
     mem_free(truth);
 }
@@ -113,6 +115,9 @@ static void note_reassignments(struct balancer_truth *truth,
 void balancer_truth_on_request(struct world *world, int16_t key, const void *request)
 {
     struct balancer_truth *truth = world->truth->balancer;
+    if (truth)
+        balancer_racks_on_request(truth, key, request);
+
     if (truth && key == API_ALTER_PARTITION_REASSIGNMENTS) {
         const struct alter_partition_reassignments_request *asked = request;
         for (int32_t i = 0; i < asked->topics.count; i++)
@@ -309,8 +314,10 @@ static void note_partition(struct balancer_truth *truth, const struct meta_parti
     const struct topic *topic = image_topic_by_id(image, next->topic_id);
     const struct meta_partition *old = topic_partition(topic, next->index);
     struct step step = {truth, image, topic, old, next, ""};
-    if (!old)
+    if (!old) {
+        balancer_racks_check_new(truth, next);
         return;
+    }
 
     snprintf(step.name, sizeof step.name, "%s-%d", topic->name, next->index);
     bool is_retargeted = set_of(meta_target(old)) != set_of(meta_target(next));
@@ -393,6 +400,12 @@ void balancer_truth_on_metadata(struct world *world, const struct meta_record *r
 
 /* ---- B3: when a repair is decided ---- */
 
+static int64_t failed_ms(const struct world *world, const struct seen_broker *seen)
+{
+    int64_t since_us = seen->alive_us < seen->whole_us ? seen->alive_us : seen->whole_us;
+    return (world->now_us - since_us) / 1000 + 1;
+}
+
 /* `seen` is from before the iteration, in which the broker may also have returned or got a mark. */
 static void check_repair(const struct machine *machine, const struct image *image,
                          const struct meta_partition *state, int32_t id)
@@ -404,8 +417,7 @@ static void check_repair(const struct machine *machine, const struct image *imag
     if (!broker || broker->removing || seen->is_removing)
         return;
 
-    int64_t since_us = seen->alive_us < seen->whole_us ? seen->alive_us : seen->whole_us;
-    int64_t down_ms = (world->now_us - since_us) / 1000 + 1;
+    int64_t down_ms = failed_ms(world, seen);
     if (down_ms < world->plan.balancer.threshold_ms)
         world_fail(world, "B3", "%s replaces the replica of %s-%d on n%d after %lld ms; the threshold is %d",
                    machine->host, topic, state->index, id, (long long)down_ms,
@@ -415,6 +427,43 @@ static void check_repair(const struct machine *machine, const struct image *imag
     if (wall_ms < seen->held_until_ms && wall_ms < broker->repairs_held_until_ms)
         world_fail(world, "B3", "%s replaces the replica of %s-%d on n%d, whose repairs are held for %lld ms",
                    machine->host, topic, state->index, id, (long long)(seen->held_until_ms - wall_ms));
+}
+
+/* One replica that may leave is enough to explain the loss of a rack. */
+static void check_rack_loss(const struct machine *machine, const struct image *image,
+                            const struct meta_partition *state, uint64_t begun)
+{
+    const struct world *world = machine->world;
+    int threshold_ms = balancer_plan_rack_threshold_ms(&world->plan);
+
+    for (int id = 1; id <= world->plan.nodes; id++) {
+        const struct seen_broker *seen = &world->truth->balancer->brokers[id];
+        const struct meta_broker *broker = image_broker(image, id);
+        bool may_leave =
+            !broker || broker->removing || seen->is_removing || failed_ms(world, seen) >= threshold_ms;
+        if ((begun & broker_bit(id)) && may_leave)
+            return;
+    }
+    world_fail(world, "B3", "%s takes a rack from %s-%d before the threshold of %d ms", machine->host,
+               image_topic_by_id(image, state->topic_id)->name, state->index, threshold_ms);
+}
+
+/* Returns whether the partition took writes when it was last seen, and has fewer racks now. */
+static bool watch_racks(const struct machine *machine, const struct meta_partition *state,
+                        struct moved_partition *seen)
+{
+    const struct controller *controller = broker_node(machine)->quorum.controller;
+    if (!balancer_plan_racks(&machine->world->plan))
+        return false;
+
+    const struct topic *topic = image_topic_by_id(controller->image, state->topic_id);
+    struct id_list target = meta_target(state);
+    int32_t count = balancer_racks_count(controller->image, &target);
+    bool loses_rack = seen->took_writes && count < seen->rack_count;
+
+    seen->rack_count = count;
+    seen->took_writes = state->isr.count >= min_isr_needed(&controller->settings, topic, state);
+    return loses_rack;
 }
 
 static void watch_partition(const struct machine *machine, const struct image *image,
@@ -427,12 +476,15 @@ static void watch_partition(const struct machine *machine, const struct image *i
     if (is_new_controller && (leaving & ~seen->leaving) && state->move_reason == MOVE_REPAIR)
         excuses_note("B3: a repair was first seen at a new controller");
     seen->leaving = leaving;
+    bool loses_rack = watch_racks(machine, state, seen);
     if (!begun || state->move_reason == MOVE_MANUAL)
         return;
 
     for (int32_t i = 0; state->move_reason == MOVE_REPAIR && i < state->removing.count; i++)
         if (begun & broker_bit(state->removing.ids[i]))
             check_repair(machine, image, state, state->removing.ids[i]);
+    if (loses_rack && state->move_reason == MOVE_REPAIR)
+        check_rack_loss(machine, image, state, begun);
     balancer_faults_on_move(truth);
 }
 
