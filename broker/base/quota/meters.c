@@ -112,6 +112,8 @@ void meters_free(struct meters *meters)
     for (size_t slot = 0; slot < METER_SLOTS; slot++) {
         mem_free(meters->users.slots[slot]);
         mem_free(meters->quotas.slots[slot]);
+        mem_free(meters->follower_racks.slots[slot]);
+        mem_free(meters->consumer_racks.slots[slot]);
     }
     mem_free(meters);
 }

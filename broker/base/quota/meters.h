@@ -1,5 +1,6 @@
 /*
  * meters.h - what each user and each quota has used on this node, and for how long it was throttled.
+ * They also count the bytes that the node has sent to each rack.
  *
  * All event loops share the meters and update them atomically, so reading them pauses no loop. A meter is
  * added on its first use. None is removed while the node runs.
@@ -15,6 +16,8 @@
 
 enum { METERS_MAX = 1000, METER_SLOTS = 2048 };
 enum { TALLY_WINDOWS = 3, TALLY_WINDOW_MS = 5000 };
+
+#define RACK_UNKNOWN "unknown"
 
 struct tally {
     uint64_t total;
@@ -36,6 +39,8 @@ struct meter_table {
 struct meters {
     struct meter_table users;  /* By the user's name, cut at QUOTA_NAME_MAX bytes. */
     struct meter_table quotas; /* By what quota_entity_print() gives. */
+    /* By the rack that fetched bytes were sent to. The overflow meter stands for an unknown rack. */
+    struct meter_table follower_racks, consumer_racks;
 };
 
 struct meter *meter_of(struct meter_table *table, struct str name);               /* Never NULL. */

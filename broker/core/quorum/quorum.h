@@ -127,6 +127,7 @@ struct quorum {
     struct fetching *fetching; /* The question for records that counts; NULL: none is under way. */
     int64_t portion;     /* Bytes that the next one asks for; 0: the least. See quorum_note_portion(). */
     struct map known;    /* Node id -> the watermark that it has heard of, plus one. */
+    struct map racks;    /* Voter's id -> the rack in its last fetch, as an owned text. */
     int64_t saved_flush; /* What the state file says is on the platter. */
     struct state_writer writer;
     int64_t flushing_ms;      /* When the last flush of the log began. */
@@ -216,6 +217,7 @@ void quorum_on_end(struct quorum *quorum, struct request *request);
 void quorum_on_describe(struct quorum *quorum, struct request *request);
 void quorum_on_fetch(struct quorum *quorum, struct request *request);
 void quorum_on_fetch_snapshot(struct quorum *quorum, struct request *request);
+const char *quorum_own_rack(const struct quorum *quorum); /* Empty: it has none. */
 /* A broker is asked for metadata, which it does not serve: it says who does. */
 void quorum_on_seek(struct quorum *quorum, struct request *request);
 

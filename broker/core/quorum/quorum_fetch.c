@@ -181,6 +181,18 @@ static void note_known(struct quorum *quorum, int32_t id, int64_t watermark)
                     (void *)(intptr_t)(watermark < 0 || watermark == INT64_MAX ? 1 : watermark + 1));
 }
 
+/* A voter that is not a broker registers no rack, so DescribeQuorum has it from here. */
+static void note_rack(struct quorum *quorum, int32_t id, struct str rack)
+{
+    char *known = map_get_int(&quorum->racks, id);
+    bool is_same = known ? str_is(rack, known) : str_empty(rack);
+    if (is_same || !raft_voter_of(&quorum->raft, id))
+        return;
+
+    map_put_int(&quorum->racks, id, mem_copy_str(str_empty(rack) ? STR("") : rack));
+    mem_free(known);
+}
+
 void quorum_on_fetch(struct quorum *quorum, struct request *request)
 {
     const struct fetch_request *asked = request->body;
@@ -216,6 +228,7 @@ void quorum_on_fetch(struct quorum *quorum, struct request *request)
     }
     if (id >= 0 && quorum->raft.role == RAFT_LEADER) {
         note_known(quorum, id, partition->high_watermark);
+        note_rack(quorum, id, asked->rack_id);
         quorum->hooks.on_contact(quorum->hooks.owner, id);
     }
     /* A voter that was removed as he stood for election could never follow this leader, and nobody asks him
@@ -543,6 +556,7 @@ void quorum_fetch_next(struct quorum *quorum)
     request->cluster_id = str_of(node_cluster_id(quorum->log_dirs));
     request->replica_state.replica_id = quorum->runtime->id;
     request->restored_generation = (int64_t)quorum->log_dirs->restored_generation;
+    request->rack_id = str_of(quorum_own_rack(quorum));
     request->max_wait_ms = leader_probe_fetch_wait_ms(quorum);
     wire_array(&arena, &request->topics, fetch_request_topic, 1);
     request->topics.items[0].topic_id = METADATA_TOPIC_ID;

@@ -535,6 +535,10 @@ void quorum_close(struct quorum *quorum)
         plog_close(quorum->log);
     raft_free(&quorum->raft);
     map_free(&quorum->known);
+    char *rack;
+    for (size_t at = 0; map_next(&quorum->racks, &at, &rack);)
+        mem_free(rack);
+    map_free(&quorum->racks);
     map_free(&quorum->latecomers);
     mem_free(quorum->dir);
 }

@@ -394,6 +394,18 @@ static void describe_replica(const struct quorum *quorum, const struct raft_vote
                                                              : from->caught_up_ms + shift};
 }
 
+const char *quorum_own_rack(const struct quorum *quorum)
+{
+    const char *rack = config_given(quorum->runtime->config, "broker.rack");
+    return rack ? rack : "";
+}
+
+static struct str rack_of_voter(const struct quorum *quorum, int32_t id)
+{
+    const char *rack = id == quorum->runtime->id ? quorum_own_rack(quorum) : map_get_int(&quorum->racks, id);
+    return rack && *rack ? str_of(rack) : STR_NULL;
+}
+
 static void describe_nodes(struct quorum *quorum, struct arena *arena,
                            struct describe_quorum_response *response)
 {
@@ -405,6 +417,7 @@ static void describe_nodes(struct quorum *quorum, struct arena *arena,
             continue;
         struct describe_quorum_response_node *out = &response->nodes.items[response->nodes.count++];
         out->node_id = server->id;
+        out->rack = arena_str(arena, rack_of_voter(quorum, server->id));
         wire_array(arena, &out->listeners, describe_quorum_response_listener, 1);
         out->listeners.items[0] = (struct describe_quorum_response_listener){
             STR("CONTROLLER"), str_of(server->host), (uint16_t)server->port};

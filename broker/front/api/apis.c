@@ -117,6 +117,7 @@ struct apis *api_new_for_loop(const struct api_parts *parts)
     all->metadata.control = parts->server->loop->loops->control.api->families.metadata;
     produce_init(&all->produce);
     fetch_init(&all->fetch);
+    all->fetch.has_rack = !str_empty(str_of(config_given(parts->runtime->config, "broker.rack")));
     offsets_init(&all->fetch);
     record_searches_init(&all->fetch);
     producer_ids_init(&all->txn);

@@ -21,9 +21,11 @@ void diagnosis_add_transient(struct diagnosis *diagnosis, struct str text, const
     diagnosis->transient++;
 }
 
-void diagnosis_add_broker(struct diagnosis *diagnosis, int32_t id, bool is_fenced)
+void diagnosis_add_broker(struct diagnosis *diagnosis, int32_t id, struct str rack, bool is_fenced)
 {
-    vec_push(&diagnosis->brokers, ((struct diagnosed_broker){.id = id, .is_fenced = is_fenced}));
+    rack = arena_str(&diagnosis->arena, rack);
+    vec_push(&diagnosis->brokers,
+             ((struct diagnosed_broker){.id = id, .rack = rack, .is_fenced = is_fenced}));
 }
 
 void diagnosis_free(struct diagnosis *diagnosis)
@@ -37,6 +39,7 @@ void diagnosis_free(struct diagnosis *diagnosis)
     vec_free(&diagnosis->without_authorizer);
     map_free(&diagnosis->txns.loaded);
     map_free(&diagnosis->txns.producers);
+    racks_free(&diagnosis->racks);
     arena_free(&diagnosis->arena);
 }
 
@@ -224,6 +227,29 @@ static bool could_elect_preferred(const struct diagnosis *diagnosis,
            !diagnosis_is_in_maintenance(diagnosis, preferred);
 }
 
+/*
+ * A partition that is being reassigned has no final spread yet. One with two replicas has its ISR in one rack
+ * at every restart.
+ */
+static void count_for_racks(struct diagnosis *diagnosis, const struct diagnosed_partition *partition,
+                            int32_t min_isr)
+{
+    struct racked_partition facts = {.leader = partition->leader,
+                                     .min_isr = min_of(min_isr, partition->replica_count),
+                                     .replicas = partition->replicas,
+                                     .replica_count = partition->replica_count,
+                                     .isr = partition->isr,
+                                     .isr_count = partition->isr_count};
+    struct rack_spread spread = racks_add_partition(&diagnosis->racks, &facts);
+    if (partition->adding_count > 0)
+        return;
+
+    if (spread.shares_needlessly)
+        count_one(diagnosis, &diagnosis->shares_rack, partition);
+    if (spread.has_isr_in_one && partition->replica_count > 2)
+        count_one(diagnosis, &diagnosis->isr_in_one_rack, partition);
+}
+
 void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_partition *partition)
 {
     int32_t out_of_sync = count_out_of_sync(diagnosis, partition);
@@ -237,6 +263,7 @@ void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_part
         count_one(diagnosis, out_of_sync ? &diagnosis->unwritable : &diagnosis->unwritable_by_move,
                   partition);
 
+    count_for_racks(diagnosis, partition, min_isr);
     diagnosis->moved += could_elect_preferred(diagnosis, partition);
     diagnosis->reassigned += partition->adding_count > 0;
     if (partition->index == 0 && factor > 1 && min_isr >= factor)
@@ -388,6 +415,12 @@ bool quorum_majority_is_late(const struct describe_quorum_response_partition *qu
     return heard <= quorum->current_voters.count / 2;
 }
 
+bool quorum_voter_is_silent(const struct describe_quorum_response_partition *quorum,
+                            const struct describe_quorum_response_current_voter *voter)
+{
+    return voter->log_end_offset < 0 || voter->last_fetch_timestamp < leader_time(quorum) - BEHIND_MS;
+}
+
 void diagnose_no_quorum(struct diagnosis *diagnosis, struct str voters)
 {
     struct str text = STR("the metadata quorum has no leader");
@@ -427,7 +460,7 @@ void diagnose_quorum(struct diagnosis *diagnosis, const struct describe_quorum_r
                 "changes.",
                 TEXT(diagnosis, "`cairn quorum remove %d`, then `cairn quorum add %d@%s`", voter->replica_id,
                      voter->replica_id, address_of_voter(diagnosis, voter->replica_id)));
-        else if (voter->log_end_offset < 0 || voter->last_fetch_timestamp < there - BEHIND_MS)
+        else if (quorum_voter_is_silent(quorum, voter))
             diagnosis_add(
                 diagnosis,
                 TEXT(diagnosis, "controller %d is not fetching from the quorum leader", voter->replica_id),

@@ -11,6 +11,7 @@
 #ifndef BROKER_DIAGNOSIS_FINDINGS_H
 #define BROKER_DIAGNOSIS_FINDINGS_H
 
+#include "broker/front/diagnosis/racks.h"
 #include "common/arena.h"
 #include "common/map.h"
 #include "common/vec.h"
@@ -32,6 +33,7 @@ struct partition_tally {
 
 struct diagnosed_broker {
     int32_t id;
+    struct str rack;
     bool is_fenced;
     bool has_due_certificate; /* That has been reported. */
     struct partition_tally out_of_sync;
@@ -59,13 +61,16 @@ struct diagnosis { /* All zero at first. */
     VEC(const struct describe_node_response *) nodes;  /* Those of diagnose_node(); borrowed. */
     const struct describe_balancer_response *balancer; /* NULL: there is none, or its status is not known. */
 
-    const struct describe_quorum_response *voters; /* For their addresses; may be NULL. Borrowed. */
+    const struct describe_quorum_response *voters; /* NULL if it is not known. Borrowed. */
 
     /* For diagnose_partition_totals(). */
     VEC(struct diagnosed_broker) brokers, unregistered;
     struct partition_tally offline, unwritable, unwritable_by_move;
     struct partition_tally single_copy; /* One replica, although min.insync.replicas is higher. */
     int64_t moved, reassigned;
+
+    struct racks racks;
+    struct partition_tally shares_rack, isr_in_one_rack;
 };
 
 struct diagnosed_partition {
@@ -87,8 +92,8 @@ struct lag { /* Of the partition in which a group is furthest behind. */
 void diagnosis_add(struct diagnosis *diagnosis, struct str text, const char *meaning, struct str cure);
 void diagnosis_add_transient(struct diagnosis *diagnosis, struct str text, const char *meaning,
                              struct str cure);
-void diagnosis_add_broker(struct diagnosis *diagnosis, int32_t id,
-                          bool is_fenced); /* Before any partition. */
+/* Before any partition. */
+void diagnosis_add_broker(struct diagnosis *diagnosis, int32_t id, struct str rack, bool is_fenced);
 void diagnosis_free(struct diagnosis *diagnosis);
 
 /* The error code of any response; NULL stands for a request that got none. */
@@ -108,6 +113,8 @@ void diagnose_lag(struct diagnosis *diagnosis, const struct lag *lag);
 /* Its leader has not heard from a majority lately, and may be about to resign. Then it is worth asking again.
  */
 bool quorum_majority_is_late(const struct describe_quorum_response_partition *quorum);
+bool quorum_voter_is_silent(const struct describe_quorum_response_partition *quorum,
+                            const struct describe_quorum_response_current_voter *voter);
 /* `voters` is the quorum_problem of a node, or empty. */
 void diagnose_no_quorum(struct diagnosis *diagnosis, struct str voters);
 /* Without a quorum no broker is fenced, so this one is probably just down. */
@@ -134,6 +141,12 @@ void diagnose_log_dirs(struct diagnosis *diagnosis, int32_t broker,
 void diagnose_backup(struct diagnosis *diagnosis); /* After all calls of diagnose_node(). */
 void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mirror);
 
+/* ---- findings_racks.c ---- */
+
+/* Fills `racks` with the nodes. After the brokers, the voters and the balancer, and before any partition. */
+void diagnosis_find_racks(struct diagnosis *diagnosis);
+void diagnose_racks(struct diagnosis *diagnosis); /* After the last partition. */
+
 /* ---- findings_balancer.c ---- */
 
 /* Whether the balancer has work to plan, but no recent plan. Then it is worth asking again. */
@@ -147,6 +160,7 @@ void diagnose_balancer(struct diagnosis *diagnosis); /* After the last partition
 
 /* For the other rules. */
 bool diagnosis_is_in_maintenance(const struct diagnosis *diagnosis, int32_t id);
+bool diagnosis_is_leaving(const struct diagnosis *diagnosis, int32_t id); /* It is being removed. */
 bool diagnosis_is_removed(const struct diagnosis *diagnosis, int32_t id); /* It is safe to stop. */
 struct str diagnosis_cure_for_fenced(struct diagnosis *diagnosis, int32_t id);
 

@@ -54,6 +54,12 @@ bool diagnosis_is_in_maintenance(const struct diagnosis *diagnosis, int32_t id)
     return broker && broker->is_in_maintenance;
 }
 
+bool diagnosis_is_leaving(const struct diagnosis *diagnosis, int32_t id)
+{
+    const struct describe_balancer_response_broker *broker = status_of_broker(diagnosis, id);
+    return broker && broker->is_removing;
+}
+
 bool diagnosis_is_removed(const struct diagnosis *diagnosis, int32_t id)
 {
     return diagnosis->balancer && removal_progress_of(diagnosis->balancer, id).state == REMOVAL_SAFE;

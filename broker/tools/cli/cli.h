@@ -115,6 +115,7 @@ int cli_broker_remove(const struct args *args);
 int cli_broker_release(const struct args *args);
 int cli_broker_maintenance(const struct args *args);
 int cli_cluster_describe(const struct args *args);
+int cli_cluster_racks(const struct args *args);
 int cli_cluster_confirm_recovery(const struct args *args);
 int cli_cluster_confirm_store(const struct args *args);
 int cli_quorum_describe(const struct args *args);

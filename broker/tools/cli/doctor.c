@@ -1,5 +1,6 @@
 /*
  * doctor.c - `cairn doctor`: looks for what goes wrong in practice, and says what it means and what cures it.
+ * `cairn cluster racks` collects a part of the same facts.
  *
  * The rules that a broker's HTTP API applies too are in broker/front/diagnosis/.
  */
@@ -14,6 +15,7 @@
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/lag.h"
 #include "broker/tools/cli/mirror_view.h"
+#include "broker/tools/cli/rack_table.h"
 #include "broker/tools/cli/table.h"
 #include "broker/tools/client/cluster.h"
 #include "broker/tools/client/terminal.h"
@@ -88,7 +90,7 @@ static void call_brokers(struct doctor *doctor, const struct describe_cluster_re
     for (int32_t i = 0; i < cluster->brokers.count; i++) {
         doctor->patients[i] = (struct patient){.doctor = doctor, .broker = &cluster->brokers.items[i]};
         diagnosis_add_broker(&doctor->diagnosis, cluster->brokers.items[i].broker_id,
-                             cluster->brokers.items[i].is_fenced);
+                             cluster->brokers.items[i].rack, cluster->brokers.items[i].is_fenced);
         if (cluster->brokers.items[i].is_fenced)
             continue;
         struct api_versions_request *request = wire_new(&doctor->arena, api_versions_request);
@@ -265,6 +267,7 @@ static void visit_topic(void *context, const struct describe_topic_partitions_re
  */
 static void check_partitions(struct doctor *doctor)
 {
+    diagnosis_find_racks(&doctor->diagnosis);
     list_reassignments(doctor);
     if (cluster_topics(doctor->client, NULL, 0, visit_topic, doctor))
         diagnose_failed_check(&doctor->diagnosis, STR("some topics"), KE_UNKNOWN_TOPIC_OR_PARTITION);
@@ -482,6 +485,7 @@ static void examine(struct doctor *doctor)
     read_balancer(doctor);
     check_brokers(doctor);
     check_partitions(doctor);
+    diagnose_racks(&doctor->diagnosis);
     diagnose_balancer(&doctor->diagnosis);
     check_mirrors(doctor);
     check_machines(doctor);
@@ -541,4 +545,36 @@ int cli_doctor(const struct args *args)
     client_close(doctor.client);
     forget(&doctor);
     return status;
+}
+
+/* true also if no broker says that the principal may describe all topics. */
+static bool may_miss_topics(struct doctor *doctor)
+{
+    for (int32_t i = 0; i < doctor->patient_count; i++) {
+        const struct patient *patient = &doctor->patients[i];
+        const struct describe_node_response *node =
+            map_get_int(&doctor->reachable, patient->broker->broker_id) ? ask_health(doctor, patient) : NULL;
+        if (node && !node->error_code)
+            return node->hidden_topics > 0;
+    }
+    return true;
+}
+
+int cli_cluster_racks(const struct args *args)
+{
+    struct doctor doctor = {.client = client_open(args)};
+
+    call_brokers(&doctor, cluster_brokers(doctor.client, true, &doctor.arena));
+    check_quorum(&doctor);
+    check_partitions(&doctor);
+
+    bool is_complete = !doctor.unread_configs && !may_miss_topics(&doctor);
+    rack_table_print(args, &doctor.diagnosis.racks, is_complete);
+    if (!is_complete)
+        fprintf(stderr, "cairn: not all topics could be examined; that needs Describe on the cluster, and "
+                        "Describe and DescribeConfigs on all topics\n");
+
+    client_close(doctor.client);
+    forget(&doctor);
+    return !is_complete;
 }

@@ -330,6 +330,11 @@ static const struct help_details details[] = {
      "--timeout SECONDS\tHow long to wait (default 300)\n",
      "cairn mirror delete old\n"},
     {"cluster describe", NULL, "", "cairn cluster describe\n"},
+    {"cluster racks",
+     "Show the brokers, voters, leaders and replicas in each broker.rack. If the rack were lost now, "
+     "WOULD_BE_OFFLINE "
+     "more partitions would have no leader, and WOULD_BE_UNDER_MIN_ISR others would reject acks=all.",
+     "", "cairn cluster racks\n"},
     {"cluster confirm-recovery", NULL, "", "cairn cluster confirm-recovery\n"},
     {"cluster confirm-store", NULL, "--yes\tDo not ask on a terminal\n", "cairn cluster confirm-store\n"},
     {"quorum describe", NULL, "", "cairn quorum describe\n"},

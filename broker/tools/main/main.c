@@ -205,6 +205,7 @@ const struct command commands[] = {
     {"mirror delete", cli_mirror_delete, "NAME [--force] [--timeout SECONDS]",
      "Delete a mirror and keep its promoted topics; --force first promotes the others by force"},
     {"cluster describe", cli_cluster_describe, "", "Show the brokers and the version that each one runs"},
+    {"cluster racks", cli_cluster_racks, "", "Show the racks, and what the loss of each one would cost"},
     {"cluster confirm-recovery", cli_cluster_confirm_recovery, "",
      "Accept the loss of records that `cairn doctor` reports after all replicas of a partition have failed"},
     {"cluster confirm-store", cli_cluster_confirm_store, "[--yes]",

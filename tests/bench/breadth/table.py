@@ -199,6 +199,8 @@ GROUPS = [
 # Each topic has a group with a member, and all of both are the input.
 WHOLE_CLUSTER = [
     command("doctor", statuses=(0, 1)),
+    command("cluster racks"),
+    http("GET /v1/racks"),
     command("group describe", "{names}", shows="{last}"),
     command("kafka-consumer-groups", "--describe --all-groups", shows="{last}"),
     *(http("GET " + path) for path in ("/metrics", "/v1/cluster", "/v1/groups", "/v1/overview", "/v1/doctor", "/v1/events", "/v1/brokers",

@@ -69,6 +69,13 @@ static bool is_excused(const struct world *world, const char *finding)
         return excused(plan_has(&world->plan, WITH_BALANCER),
                        "H4: a client has lowered a replication factor");
 
+    /* A plan chooses its voters, and the replicas of its reassignments, without regard to racks. */
+    if (strstr(finding, " two replicas in one rack ") ||
+        (strstr(finding, "rack r") && strstr(finding, " voters")))
+        return excused(plan_has(&world->plan, WITH_FOLLOWER_FETCHING) ||
+                           plan_has(&world->plan, WITH_BALANCER),
+                       "H4: the plan puts replicas or voters into one rack");
+
     /* An undeleted topic keeps its groups' offsets, and their members do not subscribe to its new name. */
     return excused(strstr(finding, " has a lag of ") && strstr(finding, " minutes in back"),
                    "H4: a group lags in a topic that was undeleted under another name");

@@ -110,6 +110,15 @@ static void count_part(const struct part *part, bool follower)
         traffic_count(&part->traffic->failed_fetches, 1);
 }
 
+/* A proof counts what has passed it. */
+static int64_t proved_bytes(const struct part *parts, int32_t count)
+{
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < count; i++)
+        bytes += parts[i].read.unproved ? 0 : parts[i].read.slice.size;
+    return bytes;
+}
+
 static bool same_topic(const struct part *a, const struct part *b)
 {
     struct str x = a->slot->topic,
@@ -173,6 +182,8 @@ static void send(struct fetch_session *session, struct request *request, struct 
         parts[i].read.slice.file = NULL; /* Its reference goes out with the answer. */
     }
     response->topics.count = topics;
+    if (api->has_rack)
+        fetch_count_for_rack(api, request, proved_bytes(parts, count));
     if (!session->follower) /* He has it by then: the next time he pauses. */
         throttle(api->common, request, QUOTA_FETCH, has_bug(BUG_FETCH_UNCOUNTED) ? 0 : (double)bytes);
     session->used_ms = env_now(api->runtime->env);

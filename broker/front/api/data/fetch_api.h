@@ -26,6 +26,7 @@ struct fetch_api {
     struct timer finding_turn;    /* ...and when one of them goes on. */
     struct record_searches searches;
     struct map idle_watches; /* By partition: see fetch_idle.c. They end with their partitions. */
+    bool has_rack;           /* This broker has one, so it counts the bytes that it sends to each rack. */
 };
 
 static inline struct fetch_api *fetch_api_of(const struct request *request)

@@ -110,6 +110,8 @@ static void keep_passed(const struct fetch_proofs *proofs, const struct proved *
         replicas_peek(api->replicas, part->topic_id, part->out->partition_index);
     if (partition)
         traffic_count(&partition->traffic->bytes_out, (uint64_t)records->size);
+    if (api->has_rack)
+        fetch_count_for_rack(api, proofs->request, records->size);
     if (records->size < charged && proofs->request->conn)
         throttle(api->common, proofs->request, QUOTA_FETCH, records->size - charged);
 }

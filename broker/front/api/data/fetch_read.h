@@ -53,6 +53,11 @@ void part_read(struct fetch_api *api, struct partition *partition, const struct 
 /* For any loop. `partition` is NULL, or that of a follower's records, which were not sent after all. */
 void part_drop_records(struct part *part, struct partition *partition);
 
+/* ---- fetch_racks.c ---- */
+
+/* Only if api->has_rack. `bytes` of records are in the response to this request. */
+void fetch_count_for_rack(const struct fetch_api *api, const struct request *request, int64_t bytes);
+
 /* ---- fetch_idle.c ---- */
 
 /* For a partition of another loop. true: the slot has nothing to read, and is woken when that may change. */

@@ -1,4 +1,4 @@
-// The list of brokers, and the metadata quorum.
+// The list of brokers, their racks, and the metadata quorum.
 import { bestListener, hostAndPort } from "../lib/address.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, byteRate, duration, whole } from "../lib/format.js";
@@ -69,11 +69,41 @@ function quorumTable({ leader, voters, observers, nodes, nowMs }) {
     });
 }
 
+/** @param {Api.Rack["quorumSurvives"]} survives */
+function quorumFate(survives) {
+    if (survives === null) {
+        return UNKNOWN;
+    }
+    return survives ? status("Survives", "good") : status("Stops", "bad");
+}
+
+/** @param {Api.Rack[]} racks */
+function rackTable(racks) {
+    const cost = (/** @type {number | null} */ count) => count ? badge(whole(count), "warn") : whole(count);
+    return table({
+        label: "Racks",
+        rows: racks,
+        key: row => row.rack ?? "",
+        columns: [
+            { title: "Rack", cell: row => row.rack ?? badge("No known rack", "warn") },
+            { title: "Brokers", kind: "wide", cell: row => row.brokers.join(", ") },
+            { title: "Voters", kind: "wide", cell: row => row.voters.join(", ") },
+            { title: "Leaders", kind: "number wide", cell: row => whole(row.leaders) },
+            { title: "Offline", kind: "number", cell: row => cost(row.wouldBeOffline) },
+            { title: "Under min ISR", kind: "number", cell: row => cost(row.wouldBeUnderMinIsr) },
+            { title: "Quorum", cell: row => quorumFate(row.quorumSurvives) },
+        ],
+    });
+}
+
 export function brokersPage() {
+    const listed = watch("GET /v1/brokers");
     const quorum = watch("GET /v1/quorum");
     return [
         pageHead({ title: "Brokers", actions: link(["brokers", "default"], "Configs of all brokers") }),
-        h("section.card", null, loaded(watch("GET /v1/brokers"), ({ brokers }) => brokerTable(brokers))),
+        h("section.card", null, loaded(listed, ({ brokers }) => brokerTable(brokers))),
+        listed.data?.brokers.some(broker => broker.rack) && card({ title: "If a rack were lost", note: "Partitions that it would cost now" },
+            loaded(watch("GET /v1/racks"), ({ racks }) => rackTable(racks))),
         card({ title: "Metadata quorum", note: quorum.data && `Epoch ${quorum.data.epoch}, high watermark ${whole(quorum.data.highWatermark)}` },
             loaded(quorum, quorumTable)),
     ];

@@ -255,6 +255,7 @@ static void finish(struct report *report)
     metrics_of_node(report->admin, &report->out[0]);
     metrics_of_clients(report->admin, &report->out[0]);
     metrics_of_quotas(report->admin, &report->out[0]);
+    metrics_of_racks(report->admin, &report->out[0]);
     metrics_of_mirrors(report->admin, &report->out[0]);
     metrics_of_tiers(report->admin, &report->out[0]);
     metrics_of_backup(report->admin, &report->out[0]);

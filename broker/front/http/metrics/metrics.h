@@ -24,6 +24,9 @@ void metrics_of_dirs(const struct admin *admin, struct buf *out);
 /* ---- metrics_quotas.c ---- */
 void metrics_of_quotas(const struct admin *admin, struct buf *out);
 
+/* ---- metrics_racks.c ---- */
+void metrics_of_racks(const struct admin *admin, struct buf *out);
+
 /* ---- metrics_backup.c ---- */
 void metrics_of_backup(const struct admin *admin, struct buf *out);
 

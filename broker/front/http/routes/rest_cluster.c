@@ -11,6 +11,7 @@ const struct rest_route rest_cluster_routes[] = {
     {"GET", "/v1/brokers", rest_get_brokers},
     {"GET", "/v1/brokers/{id}", rest_get_broker},
     {"GET", "/v1/quorum", rest_get_quorum},
+    {"GET", "/v1/racks", rest_get_racks},
     {"GET", "/v1/mirrors", rest_get_mirrors},
     {"GET", "/v1/tiered-storage", rest_get_tiered_storage},
     {"GET", "/v1/doctor", rest_get_doctor},

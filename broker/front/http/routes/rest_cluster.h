@@ -45,6 +45,11 @@ struct rest_answer *rest_ask_quorum(struct rest_call *call);
 /* NULL: no leader has responded. */
 const struct describe_quorum_response_partition *described_quorum(const struct rest_answer *answer);
 
+/* ---- rest_doctor.c ---- */
+struct diagnosis;
+/* Returns the number of topics. Without `all`, only those count that the principal may describe. */
+int64_t rest_diagnose_partitions(const struct rest_call *call, struct diagnosis *diagnosis, bool all);
+
 /* ---- rest_mirrors.c ---- */
 struct rest_answers rest_ask_mirrors(struct rest_call *call);
 /* Without the topics that the principal may not describe. The caller frees `view`, which is zero at first. */
@@ -53,5 +58,6 @@ void rest_merge_mirrors(struct rest_call *call, struct rest_answers answers, str
 /* ---- the handlers ---- */
 rest_step rest_get_overview, rest_get_brokers, rest_get_broker, rest_get_quorum, rest_get_mirrors;
 rest_step rest_get_tiered_storage, rest_get_doctor, rest_get_events, rest_get_failovers, rest_get_backup;
+rest_step rest_get_racks;
 
 #endif

@@ -156,7 +156,7 @@ static void check_brokers(struct rest_call *call, struct examination *examinatio
         const struct meta_broker *broker = image_broker(call->admin->view->image, answer->broker);
         if (!broker)
             continue;
-        diagnosis_add_broker(diagnosis, broker->id, broker->fenced);
+        diagnosis_add_broker(diagnosis, broker->id, broker->rack, broker->fenced);
         if (broker->fenced) {
             diagnose_fenced(diagnosis, broker->id);
             continue;
@@ -172,15 +172,18 @@ static void check_brokers(struct rest_call *call, struct examination *examinatio
     }
 }
 
-static void check_partitions(struct rest_call *call, struct examination *examination)
+int64_t rest_diagnose_partitions(const struct rest_call *call, struct diagnosis *diagnosis, bool all)
 {
     const struct cluster_view *view = call->admin->view;
     const struct topic *topic;
+    int64_t topics = 0;
+
+    diagnosis_find_racks(diagnosis);
     for (size_t at = 0; image_next_visible(view->image, &at, &topic);) {
         struct diagnosed_partition facts = {.topic = str_of(topic->name)};
-        if (!rest_may_describe_topic(call, facts.topic))
+        if (!all && !rest_may_describe_topic(call, facts.topic))
             continue;
-        examination->topics++;
+        topics++;
         facts.is_internal = topic_is_internal(facts.topic);
         facts.min_isr = min_isr_config(&view->settings, facts.topic);
         for (; facts.index < topic->partition_count; facts.index++) {
@@ -192,10 +195,10 @@ static void check_partitions(struct rest_call *call, struct examination *examina
             facts.isr_count = partition->isr.count;
             facts.adding = partition->adding.ids;
             facts.adding_count = partition->adding.count;
-            diagnose_partition(&examination->diagnosis, &facts);
+            diagnose_partition(diagnosis, &facts);
         }
     }
-    diagnose_partition_totals(&examination->diagnosis);
+    return topics;
 }
 
 /* The cure for a full disk names a topic. */
@@ -255,7 +258,9 @@ static void check_cluster(struct rest_call *call)
     check_brokers(call, examination);
     if (!examination->diagnosis.lacks_quorum)
         diagnose_dedicated_controllers(&examination->diagnosis, described_quorum(examination->quorum));
-    check_partitions(call, examination);
+    examination->topics = rest_diagnose_partitions(call, &examination->diagnosis, false);
+    diagnose_partition_totals(&examination->diagnosis);
+    diagnose_racks(&examination->diagnosis);
     diagnose_balancer(&examination->diagnosis);
 
     rest_merge_mirrors(call, examination->mirrors, &view);
