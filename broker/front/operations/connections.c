@@ -224,6 +224,7 @@ static void take_outcome(struct connections *self, int32_t broker,
 
 void connections_take(struct connections *self, int32_t broker, void *response)
 {
+    self->responses++;
     if (self->action != CONNECTIONS_LIST) {
         take_outcome(self, broker, response);
         return;
@@ -247,6 +248,10 @@ void connections_take(struct connections *self, int32_t broker, void *response)
 
 void connections_finish(struct connections *self)
 {
+    bool was_anyone_asked = self->responses > 0 || self->problems.count > 0;
+    if (!was_anyone_asked && self->filter->broker_id >= 0)
+        note_problem(self, self->filter->broker_id, BROKER_IS_FENCED, "is not in this cluster");
+
     connection_list_sort(&self->list);
     self->list.rows.count = min_of(self->list.rows.count, (size_t)self->max_rows);
 }
@@ -256,6 +261,7 @@ void connections_clear(struct connections *self)
     connection_list_free(&self->list);
     vec_free(&self->problems);
     self->matched = 0;
+    self->responses = 0;
     self->credentials = 0;
     self->denial = KE_NONE;
 }

@@ -56,6 +56,7 @@ struct connections {
 
     /* The rest of the result: */
     int64_t matched;
+    int responses;
     int credentials; /* Of the filter's user, as far as any broker knows them. */
     int16_t denial;  /* The caller lacks the right. */
     struct str denial_message;

@@ -163,7 +163,7 @@ static void warn_of_tokens(struct client *client, struct str user, struct arena 
                           TERMINAL_ARG(response->tokens.items[i].token_id));
 }
 
-/* A fenced broker leads nothing, and applies the removal before it does again. */
+/* A fenced broker may be gone for good. It applies the removal before it is unfenced. */
 static bool is_awaited(const struct connections *state, int credentials)
 {
     for (size_t i = 0; i < state->problems.count; i++)
@@ -189,9 +189,11 @@ int connections_await_removal(struct client *client, struct str user, int creden
         cluster_pause(client, RETRY_MS);
 
     for (size_t i = 0; i < state.problems.count; i++)
-        if (state.problems.items[i].absence != BROKER_IS_FENCED)
-            (void)fprintf(stderr, "cairn: warning: the user may still be connected: %.*s\n",
-                          TERMINAL_ARG(state.problems.items[i].message));
+        (void)fprintf(stderr, "cairn: warning: the user may still be connected: %.*s%s\n",
+                      TERMINAL_ARG(state.problems.items[i].message),
+                      state.problems.items[i].absence == BROKER_IS_FENCED
+                          ? ". If it is only paused, it closes the connections a moment after it resumes"
+                          : "");
     if (state.credentials & credentials)
         (void)fputs("cairn: the removal is committed, but not all brokers have applied it yet\n", stderr);
     else if (!state.credentials)

@@ -300,3 +300,9 @@ def test_a_stalled_loop_and_a_dead_broker_are_named(clusters: Any, tmp_path: Pat
     assert "incomplete: broker 3" in cluster.cairn("connection", "list", status=1)
     assert [problem["broker"] for problem in CheckedApi(cluster.nodes[1]).get("/v1/connections")["problems"]] == [3]
     assert cluster.run("connection", "list", "--broker", 2).returncode == 0
+    assert "broker 7 is not in this cluster" in cluster.cairn("connection", "list", "--broker", 7, status=1)
+
+    wait_for(lambda: "down or fenced" in cluster.cairn("connection", "list", status=1), "the fencing")
+    set_password(cluster, "bob", "secret")
+    removal = cluster.run("user", "remove", "bob")
+    assert removal.returncode == 0 and "may still be connected: broker 3" in removal.stderr
