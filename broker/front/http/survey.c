@@ -5,6 +5,7 @@
 #include "broker/front/http/rest.h"
 
 enum { CALL_MS = 2000, FRESH_MS = 1000, PARTITIONS_AT_ONCE = 1000, AGES_AT_ONCE = 32, AGES_MS = 1000 };
+enum { AGE_RECORDS = 100 };
 
 struct question {
     struct survey *survey;
@@ -12,7 +13,7 @@ struct question {
     int16_t key;
     const struct offset_batch *batch;      /* Only ListOffsets has one. */
     struct described_partition *partition; /* SearchRecords has this one, and the group's delay. */
-    int64_t delay_ms;
+    int64_t delay_ms;                      /* -1: the group has none. */
 };
 
 static void go_on(struct survey *survey);
@@ -76,13 +77,28 @@ static void ask_age(struct survey *survey, struct str group, struct described_pa
         return;
 
     struct search_records_request *request = group_age_request(partition, topic->id, &survey->memory);
+    request->max_records = AGE_RECORDS;
     request->isolation_level =
         strcmp(group_setting(settings, group, "share.isolation.level"), "read_committed") == 0;
     send_question((struct question){.survey = survey,
                                     .broker = known->leader,
                                     .partition = partition,
-                                    .delay_ms = max_of(group_setting_int(settings, group, SHARE_DELAY), 0)},
+                                    .delay_ms = group_setting_int(settings, group, SHARE_DELAY)},
                   (struct groups_request){API_SEARCH_RECORDS, 0, request});
+}
+
+/*
+ * A record has been in the log as long as any after it, so the oldest timestamp counts. With a delay, later
+ * records may have been due and finished long before it, so those after the first due one do not count.
+ */
+static void take_age(const struct question *question, struct search_records_response found)
+{
+    int64_t due_ms = env_wall(question->survey->runtime->env) - max_of(question->delay_ms, 0);
+
+    for (int32_t i = 0; question->delay_ms >= 0 && i < found.records.count; i++)
+        if (found.records.items[i].timestamp <= due_ms)
+            found.records.count = i + 1;
+    group_take_age(question->partition, &found, due_ms);
 }
 
 /* A few at a time, since a broker limits the searches of all its clients together. */
@@ -164,7 +180,7 @@ static void take(const struct question *question, const void *response)
     else if (question->batch)
         offsets_take(question->batch, response);
     else if (question->partition)
-        group_take_age(question->partition, response, env_wall(survey->runtime->env) - question->delay_ms);
+        take_age(question, *(const struct search_records_response *)response);
     else
         groups_take(&reader, question->key, response);
 }

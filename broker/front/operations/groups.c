@@ -182,7 +182,13 @@ void group_take_age(struct described_partition *partition, const struct search_r
     if (!response || response->error_code)
         return;
 
-    int64_t written_ms = response->records.count > 0 ? response->records.items[0].timestamp : -1;
+    int64_t written_ms = -1; /* The oldest timestamp. */
+    for (int32_t i = 0; i < response->records.count; i++) {
+        int64_t timestamp = response->records.items[i].timestamp;
+        if (timestamp >= 0 && (written_ms < 0 || timestamp < written_ms))
+            written_ms = timestamp;
+    }
+
     if (written_ms >= 0)
         partition->age_ms = now_ms > written_ms ? now_ms - written_ms : 0;
     else if (response->records.count <= 0 && response->next_offset >= partition->end)

@@ -74,6 +74,11 @@ void reset_plan(struct reset *reset)
 
 /* ---- the commit ---- */
 
+bool reset_config_means_share(struct str name)
+{
+    return str_take_prefix(&name, "share.") || str_take_prefix(&name, "errors.deadletterqueue.");
+}
+
 static const void *commit_request(const struct reset *reset, struct str group, struct arena *arena)
 {
     size_t room = reset->partitions.count + 1;

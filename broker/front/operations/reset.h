@@ -56,6 +56,9 @@ const struct reset_partition *reset_find_unshiftable(const struct reset *reset);
 bool reset_needs(const struct reset *reset, enum reset_lookup lookup, int64_t *timestamp);
 void reset_plan(struct reset *reset);
 
+/* A reset creates a missing group. It is a share group if this holds for a config that is set for it. */
+bool reset_config_means_share(struct str name);
+
 struct reset_commit reset_commit(const struct reset *reset, struct str group, bool is_share,
                                  struct arena *arena);
 /* Returns the first error in the response to that request. Its message may be null. */

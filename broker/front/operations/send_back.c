@@ -148,7 +148,12 @@ static void take_original(struct send_back *self, const struct search_records_re
     bool is_unsearched =
         offset >= response->begin_offset && offset < response->end_offset && response->next_offset <= offset;
 
-    if (response->error_code == KE_TOPIC_AUTHORIZATION_FAILED)
+    /* A read of committed records ends at the last stable offset. */
+    bool is_undecided = self->state == SEND_BACK_COMMITTED && offset >= response->end_offset;
+    bool is_denied = response->error_code == KE_TOPIC_AUTHORIZATION_FAILED;
+    self->is_temporary = is_undecided || is_denied;
+
+    if (is_denied)
         choose_copy(self, "You may not read the original");
     else if (response->error_code)
         fail(self, response->error_code);
@@ -158,8 +163,11 @@ static void take_original(struct send_back *self, const struct search_records_re
         choose_original(self, &response->records.items[0]);
     else if (is_unsearched)
         fail(self, KE_REQUEST_TIMED_OUT);
+    else if (is_undecided)
+        skip(self,
+             STR("A transaction at or before the original is still open. Try again when it has ended."));
     else if (self->state == SEND_BACK_COMMITTED)
-        skip(self, STR("The original is not committed: its transaction was aborted, or one is still open."));
+        skip(self, STR("The original is not committed: its transaction was aborted."));
     else if (offset >= response->end_offset)
         skip(self, STR("The partition ends before that offset. The headers are forged, or the topic was "
                        "created again."));
@@ -210,6 +218,7 @@ static void find_source(struct send_back *self)
     struct str topic = self->source.topic;
     self->target = self->find(self->context, self->source);
     self->state = SEND_BACK_ORIGINAL;
+    self->is_temporary = self->target.error == KE_TOPIC_AUTHORIZATION_FAILED && !topic_is_internal(topic);
 
     if (topic_is_internal(topic))
         skip(self, STR("The headers name an internal topic."));
@@ -320,7 +329,16 @@ void send_back_write(struct send_back *self, int64_t now_ms)
         (struct produce_request_partition){self->source.index, batch_of(&self->content, now_ms, self->arena)};
 
     self->state = SEND_BACK_WRITING;
+    self->may_be_written = true;
     self->request = (struct groups_request){API_PRODUCE, 13, request};
+}
+
+/* A leader returns these only before it appends. */
+static bool is_refusal(int16_t error)
+{
+    return error == KE_TOPIC_AUTHORIZATION_FAILED || error == KE_MESSAGE_TOO_LARGE ||
+           error == KE_RECORD_LIST_TOO_LARGE || error == KE_INVALID_RECORD || error == KE_INVALID_TIMESTAMP ||
+           error == KE_NOT_ENOUGH_REPLICAS || error == KE_POLICY_VIOLATION;
 }
 
 static void take_written(struct send_back *self, const struct produce_response *response)
@@ -332,6 +350,7 @@ static void take_written(struct send_back *self, const struct produce_response *
 
     const struct produce_response_partition *result = response->topics.items[0].partitions.items;
     if (result->error_code) {
+        self->may_be_written = !is_refusal(result->error_code);
         fail(self, result->error_code);
         return;
     }

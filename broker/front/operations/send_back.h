@@ -58,6 +58,8 @@ struct send_back {
     struct str original_id; /* From READY on. All dead letters of one record have the same. */
     struct str note;        /* What is sent, or why nothing is. */
     int16_t error;          /* Of FAILED. */
+    bool is_temporary;      /* Of SKIPPED: the cause is an open transaction or a missing right. */
+    bool may_be_written;    /* The write has not been refused for certain. */
     int64_t sent_offset;
 
     /* Private. */

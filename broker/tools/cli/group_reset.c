@@ -1,5 +1,6 @@
 /* group_reset.c - `cairn group reset-offsets`. */
 #include "broker/base/acl/acl.h"
+#include "broker/base/metadata/settings.h"
 #include "broker/front/operations/reset.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
@@ -26,6 +27,27 @@ static void require_read(struct group_view *view, const char *topic)
     if (allowed >= 0 && !(allowed & 1 << ACL_READ))
         exit(client_complain("topic", str_of(topic), KE_TOPIC_AUTHORIZATION_FAILED,
                              STR("a reset needs Read on each topic; nothing was changed")));
+}
+
+static bool has_share_configs(struct group_view *view)
+{
+    struct describe_configs_request_resource resource = {RESOURCE_GROUP, str_of(view->name), {NULL, -1}};
+    const struct describe_configs_response *response =
+        client_must_ask(view->client, view->coordinator, API_DESCRIBE_CONFIGS, 4,
+                        &(struct describe_configs_request){.resources = {&resource, 1}}, &view->arena);
+
+    const struct describe_configs_response_result *result = client_first(response->results);
+    if (result->error_code == KE_GROUP_AUTHORIZATION_FAILED)
+        fprintf(stderr,
+                "cairn: warning: without DescribeConfigs on it, the new group %s becomes a consumer group, "
+                "not a share group\n",
+                terminal_name(view->name));
+
+    for (int32_t i = 0; i < result->configs.count; i++)
+        if (result->configs.items[i].config_source == SETTING_GROUP &&
+            reset_config_means_share(result->configs.items[i].name))
+            return true;
+    return false;
 }
 
 static void warn_if_moved(const struct reset_partition *partition, const char *to)
@@ -83,7 +105,9 @@ int cli_group_reset(const struct args *args)
     struct client *client = client_open(args);
     struct when when = when_parse("--to", to, env_wall(&client->shell.env));
     struct group_view view;
-    group_view_look_any(&view, client, arg_operand(args, &(int){0}));
+    bool is_new = group_view_look_any(&view, client, arg_operand(args, &(int){0})) == KE_GROUP_ID_NOT_FOUND;
+    if (is_new && has_share_configs(&view))
+        view.described.type = GROUP_TYPE_SHARE;
     if (client_complain("cannot fetch the committed offsets of group", str_of(view.name),
                         group_view_offsets(&view), STR_NULL))
         exit(1);

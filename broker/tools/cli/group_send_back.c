@@ -3,7 +3,7 @@
  *
  * The consumer group GROUP.send-back holds the progress in the dead-letter topic. It commits after each
  * write, so an interruption doubles at most one record and loses none. It passes a dead letter that was not
- * sent only with --skip, or if this run has sent the same original.
+ * sent only if this run has sent the same original, or with --skip if the cause is not temporary.
  */
 #include "broker/base/metadata/dead_letters.h"
 #include "broker/front/operations/reset.h"
@@ -25,10 +25,13 @@ struct run {
     struct group_view progress; /* Its arena lasts for the whole run. */
     struct str group;
     bool execute, skips, allows_unverified;
-    struct map topics; /* Name -> struct metadata_response_topic. */
-    struct map sent;   /* Its keys are the ids of originals. */
+    struct map topics;  /* Name -> struct metadata_response_topic. */
+    struct map sent;    /* Its keys are the ids of originals. */
+    struct map sources; /* Its keys are the topics that a dry run has checked for compaction. */
     struct table table;
-    int64_t stops;
+    int64_t written;
+    bool has_stopped, suggests_skip;
+    bool may_double; /* A record may be written, and the progress does not say so. */
 };
 
 static const char *dead_letter_topic(struct run *run)
@@ -51,15 +54,38 @@ static const char *dead_letter_topic(struct run *run)
     exit(1);
 }
 
+/* Without DescribeConfigs on the topic, there is no warning. */
+static void warn_if_compacted(struct run *run, struct str topic, struct arena *arena)
+{
+    struct str key = STR("cleanup.policy");
+    struct describe_configs_request_resource resource = {RESOURCE_TOPIC, topic, {&key, 1}};
+    void *body;
+    if (map_put_str(&run->sources, topic, run) ||
+        client_ask(run->client, ANY_BROKER, API_DESCRIBE_CONFIGS, 4,
+                   &(struct describe_configs_request){.resources = {&resource, 1}}, arena, &body))
+        return;
+
+    const struct describe_configs_response *response = body;
+    const struct describe_configs_response_result *result = client_first(response->results);
+    if (result->configs.count > 0 && str_contains_any_case(result->configs.items[0].value, STR("compact")))
+        fprintf(stderr,
+                "cairn: warning: topic %.*s is compacted, so a record that is sent back replaces any newer "
+                "value of its key\n",
+                STR_ARG(topic));
+}
+
 static struct send_back_topic find(void *context, struct topic_partition_id id)
 {
     struct run *run = context;
     const struct metadata_response_topic *topic = map_get_str(&run->topics, id.topic);
     if (!topic) {
         struct metadata_request_topic asked = {.name = id.topic};
-        const struct metadata_response *response =
-            client_must_ask(run->client, ANY_BROKER, API_METADATA, 12,
-                            &(struct metadata_request){.topics = {&asked, 1}}, &run->progress.arena);
+        void *body;
+        if (client_ask(run->client, ANY_BROKER, API_METADATA, 12,
+                       &(struct metadata_request){.topics = {&asked, 1}}, &run->progress.arena, &body))
+            return (struct send_back_topic){.error = KE_NETWORK_EXCEPTION};
+
+        const struct metadata_response *response = body;
         for (int32_t i = 0; i < response->brokers.count; i++)
             client_learn(run->client, response->brokers.items[i].node_id, response->brokers.items[i].host,
                          response->brokers.items[i].port);
@@ -150,19 +176,23 @@ static enum step decide(struct run *run, struct send_back *letter, bool is_first
     if (is_ready && run->execute) {
         send_back_write(letter, env_wall(&run->client->shell.env));
         ask_all(run, letter);
+        run->written += letter->state == SEND_BACK_SENT;
+    } else if (is_ready) {
+        warn_if_compacted(run, letter->source.topic, letter->arena);
     }
 
+    bool skips = run->skips && !letter->is_temporary;
     switch (letter->state) {
     case SEND_BACK_READY: put_row(run, letter, "send"); return STEP_ON;
     case SEND_BACK_SENT: put_row(run, letter, "sent"); return STEP_ON;
     case SEND_BACK_ABSENT: return letter->next > letter->from ? STEP_ON : STEP_STOP;
     case SEND_BACK_SKIPPED:
-        put_row(run, letter, run->skips ? "skip" : "stop");
-        run->stops += !run->skips;
-        return run->skips ? STEP_ON : STEP_STOP;
+        put_row(run, letter, skips ? "skip" : "stop");
+        run->has_stopped |= !skips;
+        run->suggests_skip |= !skips && !letter->is_temporary;
+        return skips ? STEP_ON : STEP_STOP;
     default:
-        fprintf(stderr, "cairn: %.*s: %s. Run the command again to go on%s.\n", STR_ARG(letter->note),
-                kafka_error_name(letter->error), is_ready ? "; this record may then be doubled" : "");
+        fprintf(stderr, "cairn: %.*s: %s\n", STR_ARG(letter->note), kafka_error_name(letter->error));
         return STEP_FAIL;
     }
 }
@@ -189,6 +219,7 @@ static bool send_partition(struct run *run, struct topic_partition_id id, int64_
         from = min_of(letter.next, end);
         if (step == STEP_ON && run->execute && !commit(run, id, from, &arena))
             step = STEP_FAIL;
+        run->may_double = step == STEP_FAIL && letter.may_be_written;
         arena_free(&arena);
     }
     return step != STEP_FAIL;
@@ -222,18 +253,23 @@ int cli_group_send_back(const struct args *args)
         goes_on = send_partition(&run, (struct topic_partition_id){str_of(topic->name), p}, ends[p]);
 
     table_print(&run.table);
-    if (run.stops)
-        fprintf(
-            stderr,
-            "cairn: a dead letter that cannot be sent stops its partition; see --unverified and --skip\n");
+    if (run.has_stopped)
+        fprintf(stderr, "cairn: a dead letter that cannot be sent stops its partition; %s\n",
+                run.suggests_skip ? "see --unverified and --skip"
+                                  : "run the command again when the cause in its note has passed");
+    if (!goes_on && run.execute)
+        fprintf(stderr, "cairn: sent %lld record%s. Run the command again to go on%s.\n",
+                (long long)run.written, run.written == 1 ? "" : "s",
+                run.may_double ? "; one record may then be doubled" : "");
     if (!run.execute)
         fprintf(stderr, "Dry run: nothing was changed. Add --execute to send the records.\n");
 
     map_free(&run.topics);
     map_free(&run.sent);
+    map_free(&run.sources);
     group_view_free(&run.progress);
     routes_free(&routes);
     client_close(run.client);
     arena_free(&names);
-    return !goes_on || run.stops;
+    return !goes_on || run.has_stopped;
 }

@@ -254,7 +254,7 @@ static const struct help_details details[] = {
      "remembers how far it got.",
      "--topic TOPIC\tThe dead-letter topic; by default the group's\n"
      "--unverified\tAlso send records that cannot be compared with their original\n"
-     "--skip\tPass over dead letters that cannot be sent, instead of stopping there\n"
+     "--skip\tPass over dead letters that can never be sent, instead of stopping there\n"
      "--execute\tSend the records, which are otherwise only shown\n",
      "cairn group send-back workers --execute\n"},
     {"group delete", NULL, "", "cairn group delete billing\n"},

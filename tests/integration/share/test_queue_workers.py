@@ -9,12 +9,14 @@ from support.checked_api import CheckedApi
 from support.clients import delete_records, kcat
 from support.cluster import CAIRN, GUARD_S, wait_for
 from support.exporting import export_all, properties_of, target_of
+from support.schemas import call
 from support.share_client import ACCEPT, RELEASE, ShareConsumer, dead_letters, set_group
 from support.share_dlq import configure
 from support.tokens import STANDARD
 
 SMALL = {"admin_access": "full", "offsets_topic_num_partitions": 1, "share_coordinator_state_topic_num_partitions": 1}
 ENABLED = {"errors_deadletterqueue_group_enable": "true"}
+END = [{"name": "t", "partitions": [{"partition_index": 0, "current_leader_epoch": -1, "timestamp": -1}]}]
 
 
 class GreedyMember(ShareConsumer):
@@ -40,13 +42,17 @@ def write(cluster, count, *flags):
     kcat(cluster, "-P", "-t", "t", *flags, text="".join(f"v{n}\n" for n in range(count)))
 
 
-def write_aborted(cluster, value):
+def write_open(cluster, value):
     producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "x", "log_level": 0})
     producer.init_transactions(GUARD_S)
     producer.begin_transaction()
     producer.produce("t", value, partition=0)
     producer.flush()
-    producer.abort_transaction(GUARD_S)
+    return producer
+
+
+def write_aborted(cluster, value):
+    write_open(cluster, value).abort_transaction(GUARD_S)
 
 
 def queue(clusters, nodes=1, **settings):
@@ -146,6 +152,42 @@ def test_lag_and_age_are_known_without_a_worker_also_after_a_restart(clusters):
     wait_for(lambda: figures("g") == (0, 0), "no lag")
 
 
+@pytest.mark.parametrize("front_end", ["command", "http"])
+def test_a_reset_creates_a_share_group_if_its_configs_say_so(clusters, front_end):
+    cluster = queue(clusters)
+    write(cluster, 2)
+    set_group(cluster, share_delivery_count_limit=3)
+    set_group(cluster, "plain", consumer_session_timeout_ms=50_000)
+    api = CheckedApi(cluster.nodes[1])
+
+    for group in "g", "plain":
+        if front_end == "http":
+            api.post(f"/v1/groups/{group}/reset-offsets", {"topic": "t", "to": "earliest"})
+        else:
+            cluster.cairn("group", "reset-offsets", group, "--topic", "t", "--to", "earliest", "--execute")
+    assert [api.get("/v1/groups/" + group)["type"] for group in ("g", "plain")] == ["share", "classic"]
+    assert ShareConsumer(cluster, "t").acquire(2) == [0, 1]
+
+
+def test_lag_without_a_worker_looks_past_a_future_timestamp_and_follows_deletions(clusters):
+    cluster = queue(clusters)
+    cluster.cairn("produce", "t", "--timestamp", "+50m", text="early\n")
+    cluster.cairn("produce", "t", "--timestamp", "-10m", text="job\n")
+    cluster.cairn("produce", "t", "--timestamp", "-30m", text="job\n" * 49)
+    set_group(cluster, share_delivery_count_limit=3)
+    set_group(cluster, "delayed", share_delivery_delay_ms=0)
+    for group in "g", "delayed":
+        cluster.cairn("group", "reset-offsets", group, "--topic", "t", "--to", "earliest", "--execute")
+
+    def figure(name, group="g"):
+        return metrics.total(metrics.read(cluster), "cairn_share_lag_" + name, group=group, topic="t")
+
+    wait_for(lambda: (figure("records"), figure("seconds") // 600, figure("seconds", "delayed") // 600) == (51, 3, 1), "the lag")
+    assert delete_records(cluster.nodes[1], "t", 48) == (0, 48)
+    assert [row["lag"] for row in cluster.ask("group", "describe", "g")] == [3]
+    wait_for(lambda: figure("records") == 3, "the lag of what is left")
+
+
 def test_a_topic_that_cannot_work_is_refused(clusters):
     cluster = queue(clusters)
     cluster.create("dlq.closed")
@@ -235,6 +277,56 @@ def test_a_send_back_that_is_killed_loses_nothing_and_doubles_one_at_most(cluste
 
     sent = values(cluster, 500)
     assert set(sent) == {f"v{n}" for n in range(500)} and len(sent) <= 501
+
+
+def test_send_back_says_how_far_it_got_when_the_brokers_die(clusters):
+    cluster = queue(clusters)
+    write(cluster, 2000)
+    configure(cluster).reject(2000)
+    dead_letters(cluster, "dlq.g", 2000)
+
+    command = [CAIRN, "group", "send-back", "g", "--execute", "-o", "json", "--bootstrap-server", cluster.bootstrap]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as run:
+        wait_for(lambda: call(cluster.nodes[1], "list_offsets", 7, replica_id=-1, topics=END)["topics"][0]["partitions"][0]["offset"] > 2002, "three records")
+        cluster.nodes[1].kill()
+        rows, errors = run.communicate()
+    assert run.returncode == 1 and f"sent {len(json.loads(rows))} records. Run the command again" in errors
+
+
+def test_send_back_never_skips_for_a_cause_that_passes(clusters):
+    cluster = queue(clusters, authorizer_class_name=STANDARD, allow_everyone_if_no_acl_found="true")
+    producer = write_open(cluster, "open")
+    write(cluster, 1)
+    configure(cluster).reject(2)
+    dead_letters(cluster, "dlq.g", 2)
+
+    assert send_back(cluster, "--execute", "--skip", status=1) == [(0, "stop")]
+    assert "--skip" not in cluster.run("group", "send-back", "g").stderr
+    producer.abort_transaction(GUARD_S)
+    wait_for(lambda: cluster.run("group", "send-back", "g", "--skip").returncode == 0, "the marker")
+
+    def allow(operation):
+        cluster.cairn("kafka-acls", "--add", "--allow-principal", "User:ANONYMOUS", "--operation", operation, "--topic", "t")
+
+    for operation in "DescribeConfigs", "Describe":
+        allow(operation)
+        assert send_back(cluster, "--execute", "--skip", status=1) == [(0, "stop")]
+    allow("Read")
+    errors = cluster.run("group", "send-back", "g", "--execute", "--skip").stderr
+    assert "TOPIC_AUTHORIZATION_FAILED" in errors and "sent 0 records" in errors and "doubled" not in errors
+    allow("Write")
+    assert send_back(cluster, "--execute") == [(1, "sent")]
+
+
+def test_a_dry_run_warns_of_a_compacted_source(clusters):
+    cluster = queue(clusters)
+    write(cluster, 2, "-k", "key")
+    configure(cluster).reject(2)
+    dead_letters(cluster, "dlq.g", 2)
+
+    assert "compacted" not in cluster.run("group", "send-back", "g").stderr
+    cluster.cairn("config", "set", "--topic", "t", "cleanup.policy=compact")
+    wait_for(lambda: cluster.run("group", "send-back", "g").stderr.count("topic t is compacted") == 1, "the warning")
 
 
 def test_send_back_passes_no_dead_letter_unasked(clusters):

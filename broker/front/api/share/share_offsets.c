@@ -52,7 +52,9 @@ struct end_asked { /* One partition's end. In the request's arena. */
     struct describing *describing;
     group_out *group;
     partition_out *out;
-    int32_t done;
+    int32_t done, leader;
+    struct str topic;
+    int64_t end;
 };
 
 static void end_one(struct describing *describing)
@@ -61,15 +63,50 @@ static void end_one(struct describing *describing)
         request_reply(describing->request, describing->response);
 }
 
-static void on_end(void *context, enum err err, void *body, struct arena *arena)
+static void ask_leader(struct end_asked *asked, int64_t timestamp, struct str share_group,
+                       void (*done)(void *context, enum err err, void *body, struct arena *arena))
+{
+    struct list_offsets_request_partition place = {
+        .partition_index = asked->out->partition_index, .current_leader_epoch = -1, .timestamp = timestamp};
+    struct list_offsets_request_topic topic = {.name = asked->topic, .partitions = {&place, 1}};
+    struct list_offsets_request request = {
+        .replica_id = -1, .topics = {&topic, 1}, .share_group = share_group};
+
+    asked->describing->waiting++;
+    ask_broker(share_api_of(asked->describing->request)->peers, asked->leader,
+               &(struct call){done, asked, API_LIST_OFFSETS, 7, ENDS_MS}, &request);
+}
+
+/* NULL: the leader has not told it. */
+static const struct list_offsets_response_partition *offset_in(enum err err,
+                                                               const struct list_offsets_response *response)
+{
+    if (err || response->topics.count != 1 || response->topics.items[0].partitions.count != 1)
+        return NULL;
+
+    const struct list_offsets_response_partition *found = response->topics.items[0].partitions.items;
+    return found->error_code ? NULL : found;
+}
+
+/* The group's start offset follows deletions only at a fetch, so the lag is limited to what the log holds. */
+static void on_log_start(void *context, enum err err, void *body, struct arena *arena)
 {
     const struct end_asked *asked = context;
-    const struct list_offsets_response *response = body;
+    const struct list_offsets_response_partition *found = offset_in(err, body);
     (void)arena;
-    if (!err && response->topics.count == 1 && response->topics.items[0].partitions.count == 1 &&
-        !response->topics.items[0].partitions.items[0].error_code) {
-        const struct list_offsets_response_partition *found = &response->topics.items[0].partitions.items[0];
-        int64_t end = found->offset, start = asked->out->start_offset;
+
+    if (found && found->offset >= 0)
+        asked->out->lag = min_of(asked->out->lag, max_of(asked->end - found->offset, 0));
+    end_one(asked->describing);
+}
+
+static void on_end(void *context, enum err err, void *body, struct arena *arena)
+{
+    struct end_asked *asked = context;
+    const struct list_offsets_response_partition *found = offset_in(err, body);
+    (void)arena;
+    if (found) {
+        int64_t end = asked->end = found->offset, start = asked->out->start_offset;
         int64_t unfinished = end > start && end - start > asked->done ? end - start - asked->done : 0;
         asked->out->lag = unfinished > found->waiting ? unfinished - found->waiting : 0;
         asked->out->waiting = found->waiting;
@@ -78,6 +115,8 @@ static void on_end(void *context, enum err err, void *body, struct arena *arena)
         if (str_empty(asked->group->dead_letter_fault) && !str_empty(found->dead_letter_fault))
             asked->group->dead_letter_fault =
                 arena_str(&asked->describing->request->arena, found->dead_letter_fault);
+        if (asked->out->lag > 0)
+            ask_leader(asked, OFFSET_EARLIEST, STR(""), on_log_start);
     }
     end_one(asked->describing);
 }
@@ -90,17 +129,16 @@ static void ask_for_end(struct describing *describing, group_out *group, const s
     if (!partition || partition->leader < 0 || done < 0)
         return;
     struct end_asked *asked = arena_zalloc(&describing->request->arena, sizeof *asked);
-    *asked = (struct end_asked){describing, group, out, done};
-    struct list_offsets_request_partition place = {
-        .partition_index = partition->index, .current_leader_epoch = -1, .timestamp = OFFSET_LATEST};
-    struct list_offsets_request_topic place_topic = {.name = str_of(topic->name), .partitions = {&place, 1}};
-    struct list_offsets_request request = {.replica_id = -1, .topics = {&place_topic, 1}};
-    if (group_has_waits(api->view->image, group->group_id) ||
-        dlq_is_enabled(&api->view->settings, group->group_id))
-        request.share_group = group->group_id;
-    describing->waiting++;
-    ask_broker(api->peers, partition->leader, &(struct call){on_end, asked, API_LIST_OFFSETS, 7, ENDS_MS},
-               &request);
+    *asked = (struct end_asked){describing,
+                                group,
+                                out,
+                                done,
+                                partition->leader,
+                                .topic = arena_str(&describing->request->arena, str_of(topic->name))};
+
+    bool names_group = group_has_waits(api->view->image, group->group_id) ||
+                       dlq_is_enabled(&api->view->settings, group->group_id);
+    ask_leader(asked, OFFSET_LATEST, names_group ? group->group_id : STR(""), on_end);
 }
 
 struct group_asked { /* The ledgers of one group. In the request's arena. */

@@ -203,10 +203,25 @@ static void choose_committed(struct rest_call *call, struct reset_call *reset,
         rest_fail(call, 409, "NO_OFFSET_FOR_PARTITION", "the group has no committed offsets; name a topic");
 }
 
+static bool has_share_configs(const struct image *image, struct str group)
+{
+    const struct config_set *set = image_config_set(image, RESOURCE_GROUP, group);
+    struct str name;
+    char *value;
+
+    for (size_t at = 0; set && map_next_key(&set->values, &at, &name, &value);)
+        if (reset_config_means_share(name))
+            return true;
+    return false;
+}
+
 static void choose_partitions(struct rest_call *call)
 {
     struct reset_call *reset = call->state;
-    const struct described_group *group = reset->groups.list.items;
+    struct described_group *group = reset->groups.list.items;
+    if (!group->is_described && has_share_configs(call->admin->view->image, group->id))
+        group->type = GROUP_TYPE_SHARE;
+
     if (group->members.count)
         fail_active(call);
     else if (reset->topic.size >= 0)
