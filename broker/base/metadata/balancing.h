@@ -45,7 +45,7 @@ enum balancer_action {                             /* Of AlterBalancer. Each can
                        BALANCER_RELEASE_ID,       /* broker_id: see policies/owners.h. */
                        BALANCER_CONFIRM_RECOVERY, /* See controller/lost_records.h. */
                        BALANCER_CONFIRM_STORE,    /* See policies/store_holds.h. */
-                       /* As for a broker. `topic` is the name of the rack. They need cairn.version 9. */
+                       /* As for a broker, but with `rack`. They need cairn.version 9. */
                        BALANCER_BEGIN_RACK_MAINTENANCE,
                        BALANCER_END_RACK_MAINTENANCE,
                        BALANCER_ACTIONS

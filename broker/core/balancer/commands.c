@@ -299,7 +299,7 @@ static bool find_scope(const struct command *command, struct maintenance_scope *
     }
 
     const struct image_broker *broker;
-    *scope = (struct maintenance_scope){.broker_id = -1, .rack = request->topic};
+    *scope = (struct maintenance_scope){.broker_id = -1, .rack = request->rack};
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
         bool is_lower = scope->broker_id < 0 || broker->info.id < scope->broker_id;
         if (is_lower && maintenance_covers(image, *scope, broker->info.id))

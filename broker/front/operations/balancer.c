@@ -23,7 +23,7 @@ static const char *fill_rack(const struct balancer_change *change, struct alter_
     if (str_empty(change->rack))
         return "the name of a rack must not be empty";
 
-    request->topic = change->rack;
+    request->rack = change->rack;
     return NULL;
 }
 

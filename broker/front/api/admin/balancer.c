@@ -31,10 +31,10 @@ static void audit(const struct request *request)
                       (long long)asked->duration_ms, asked->force ? "true" : "false");
     else if (asked->action == BALANCER_BEGIN_RACK_MAINTENANCE)
         audit_request(request, AUDIT_CHANGE, event, "rack=%.*s duration_ms=%lld force=%s",
-                      STR_ARG(audit_text(asked->topic)), (long long)asked->duration_ms,
+                      STR_ARG(audit_text(asked->rack)), (long long)asked->duration_ms,
                       asked->force ? "true" : "false");
     else if (asked->action == BALANCER_END_RACK_MAINTENANCE)
-        audit_request(request, AUDIT_CHANGE, event, "rack=%.*s", STR_ARG(audit_text(asked->topic)));
+        audit_request(request, AUDIT_CHANGE, event, "rack=%.*s", STR_ARG(audit_text(asked->rack)));
     else if (asked->action == BALANCER_CANCEL_ALL || asked->action == BALANCER_RESUME ||
              asked->action == BALANCER_CONFIRM_RECOVERY || asked->action == BALANCER_CONFIRM_STORE)
         audit_request(request, AUDIT_CHANGE, event, "resource_type=%s", "CLUSTER");
