@@ -48,6 +48,10 @@ const struct cluster_rule cluster_rules[RULE_COUNT] = {
     {"log.flush.interval.ms", "flush.ms", LONG_MAX_TEXT, RULE_SMALLEST, RULE_ON_BROKERS, RULE_SHARED},
     {"unclean.leader.election.enable", "unclean.leader.election.enable", "false", RULE_FLAG,
      RULE_ON_CONTROLLERS, RULE_VETOED},
+
+    {POLICY_MIN_FACTOR, NULL, "", RULE_LARGEST, RULE_ON_CONTROLLERS, RULE_COMPARED},
+    {POLICY_MAX_PARTITIONS, NULL, "", RULE_SMALLEST, RULE_ON_CONTROLLERS, RULE_COMPARED},
+    {POLICY_MAX_RETENTION, NULL, "", RULE_SMALLEST, RULE_ON_CONTROLLERS, RULE_COMPARED},
 };
 /* clang-format on */
 
@@ -61,7 +65,8 @@ const struct cluster_rule *rule_named(struct str name)
 
 int32_t rule_level(const struct cluster_rule *rule)
 {
-    return strcmp(rule->name, LOG_WRITE_CACHING) == 0 ? CAIRN_JOURNAL : 0;
+    struct str name = str_of(rule->name);
+    return str_is(name, LOG_WRITE_CACHING) || str_take_prefix(&name, "topic.policy.") ? CAIRN_JOURNAL : 0;
 }
 
 /* ---- lists ---- */
@@ -123,6 +128,9 @@ static bool is_valid(const struct cluster_rule *rule, const char *text)
 
 static const char *normalize_number(const struct cluster_rule *rule, const char *text, struct arena *arena)
 {
+    if (!*text && str_is(STR(""), rule->fallback)) /* The config is off unless it is set. */
+        return text;
+
     char *end;
     long long number = strtoll(text, &end, 10);
     bool overflows = number == LLONG_MIN || (number == LLONG_MAX && strcmp(text, LONG_MAX_TEXT) != 0);

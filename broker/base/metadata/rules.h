@@ -38,6 +38,9 @@
 #define ALLOW_EVERYONE_CONFIG "allow.everyone.if.no.acl.found"
 #define WRITE_CACHING "write.caching"
 #define LOG_WRITE_CACHING "log.write.caching"
+#define POLICY_MIN_FACTOR "topic.policy.min.replication.factor"
+#define POLICY_MAX_PARTITIONS "topic.policy.max.partitions"
+#define POLICY_MAX_RETENTION "topic.policy.max.retention.ms"
 
 /* A longer list of super users is reported without its last entries. */
 enum { RULE_VALUE_MAX = 32000 };
@@ -74,7 +77,7 @@ struct cluster_rule {
     enum rule_effect effect;
 };
 
-enum { RULE_COUNT = 22 };
+enum { RULE_COUNT = 25 };
 extern const struct cluster_rule cluster_rules[RULE_COUNT];
 
 const struct cluster_rule *rule_named(struct str name); /* NULL: there is none. */

@@ -32,22 +32,33 @@ int32_t image_level_of_queues(const struct image *image)
     return level;
 }
 
-int64_t group_longest_wait_ms(const struct settings *settings, struct str group)
+struct share_waits group_waits(const struct settings *settings, struct str group)
 {
-    int64_t delay_ms = group_setting_int(settings, group, SHARE_DELAY);
-    int64_t backoff_ms = group_setting_int(settings, group, SHARE_BACKOFF);
-    if (delay_ms < 0 && backoff_ms <= 0)
+    return (struct share_waits){.delay_ms = group_setting_int(settings, group, SHARE_DELAY),
+                                .backoff_ms = group_setting_int(settings, group, SHARE_BACKOFF),
+                                .backoff_ms_max = group_setting_int(settings, group, SHARE_BACKOFF_MAX),
+                                .lock_ms = group_setting_int(settings, group, SHARE_LOCK),
+                                .deliveries = group_setting_int(settings, group, SHARE_DELIVERIES)};
+}
+
+int64_t share_waits_longest_ms(struct share_waits waits)
+{
+    int64_t backoff_ms = waits.backoff_ms;
+    if (waits.delay_ms < 0 && backoff_ms <= 0)
         return 0;
 
-    int64_t lock_ms = group_setting_int(settings, group, "share.record.lock.duration.ms");
-    int64_t deliveries = group_setting_int(settings, group, "share.delivery.count.limit");
-    int64_t backoff_ms_max = max_of(group_setting_int(settings, group, SHARE_BACKOFF_MAX), backoff_ms);
-    int64_t wait_ms = max_of(delay_ms, 0) + lock_ms;
+    int64_t backoff_ms_max = max_of(waits.backoff_ms_max, backoff_ms);
+    int64_t wait_ms = max_of(waits.delay_ms, 0) + waits.lock_ms;
 
     /* Each back-off is counted twice, which covers its random part. */
-    for (int64_t i = 1; backoff_ms > 0 && i < deliveries; i++) {
+    for (int64_t i = 1; backoff_ms > 0 && i < waits.deliveries; i++) {
         backoff_ms = min_of(2 * backoff_ms, backoff_ms_max);
-        wait_ms += backoff_ms + lock_ms;
+        wait_ms += backoff_ms + waits.lock_ms;
     }
     return wait_ms;
+}
+
+int64_t group_longest_wait_ms(const struct settings *settings, struct str group)
+{
+    return share_waits_longest_ms(group_waits(settings, group));
 }

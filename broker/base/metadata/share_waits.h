@@ -23,7 +23,16 @@ bool group_has_waits(const struct image *image, struct str group); /* It has set
 int32_t
 image_level_of_queues(const struct image *image); /* The cairn.version that these configs need, or 0. */
 
+#define SHARE_LOCK "share.record.lock.duration.ms"
+#define SHARE_DELIVERIES "share.delivery.count.limit"
+
+struct share_waits { /* The configs that decide how long a record can wait. */
+    int64_t delay_ms, backoff_ms, backoff_ms_max, lock_ms, deliveries;
+};
+
+struct share_waits group_waits(const struct settings *settings, struct str group);
 /* From a record's timestamp to the end of its last delivery, if workers are there. 0: it has no waits. */
+int64_t share_waits_longest_ms(struct share_waits waits);
 int64_t group_longest_wait_ms(const struct settings *settings, struct str group);
 
 #endif

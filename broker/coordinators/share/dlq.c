@@ -397,7 +397,11 @@ static void on_created(void *context, enum err err, void *body, struct arena *ar
     (void)arena;
     mark_if(leader && error && error != KE_TOPIC_ALREADY_EXISTS, "dead-letters",
             "the creation of a dead-letter topic fails");
-    if (leader && error && error != KE_TOPIC_ALREADY_EXISTS)
+    if (leader && error == KE_POLICY_VIOLATION)
+        fail(leader, arena_printf(&write->arena, "it cannot be created: %.*s",
+                                  STR_ARG(response->topics.items[0].error_message))
+                         .data);
+    else if (leader && error && error != KE_TOPIC_ALREADY_EXISTS)
         fail(leader, arena_printf(&write->arena, "it cannot be created: %s", kafka_error_name(error)).data);
     else if (leader)
         retry(leader); /* By then this broker's metadata should have it. */

@@ -14,7 +14,9 @@
 #include "broker/core/controller/maintenance.h"
 #include "broker/core/controller/policies/owners.h"
 #include "broker/core/controller/policies/store_holds.h"
+#include "broker/core/controller/policy.h"
 #include "common/marks.h"
+#include "common/minmax.h"
 
 /* Another command takes over an inquiry whose own has not been repeated for so long. */
 enum { ABANDONED_MS = 2000 };
@@ -417,6 +419,22 @@ static bool is_factor_allowed(const struct command *command, const struct topic 
     return !command->response->error_code;
 }
 
+static bool passes_policies(const struct command *command, const struct topic *topic)
+{
+    struct next_topic next = next_topic_of(command->controller, TOPIC_REASSIGN, str_of(topic->name));
+    next.replication_factor = command->request->replication_factor;
+    next.former_factor = 0;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct meta_partition *partition = &topic->partitions[i];
+        int32_t factor = min_of(meta_origin(partition).count, meta_target(partition).count);
+        next.former_factor = max_of(next.former_factor, factor);
+    }
+
+    command->response->error_code = policies_check_topic(command->controller, &next, command->call->arena,
+                                                         &command->response->error_message);
+    return !command->response->error_code;
+}
+
 static bool has_factor(const struct topic *topic, int32_t factor)
 {
     for (int32_t i = 0; i < topic->partition_count; i++)
@@ -437,7 +455,7 @@ static void set_replication(const struct command *command)
     }
 
     int32_t wanted = image_wanted_factor(controller->image, str_of(topic->name));
-    if (!is_factor_allowed(command, topic) || wanted == factor)
+    if (!is_factor_allowed(command, topic) || wanted == factor || !passes_policies(command, topic))
         return;
     if (!wanted && has_factor(topic, factor)) {
         default_factor_unmark(controller, command->request->topic);

@@ -447,6 +447,8 @@ static int16_t check_other(const struct controller *controller, const struct alt
         error = check_group_sessions(controller, asked, why);
     if (!error && asked->type == RESOURCE_GROUP)
         error = check_dead_letters(controller, asked, why);
+    if (asked->type == RESOURCE_GROUP && !asked->is_copied)
+        policies_ask(error, controller, check_group, asked->name, asked->changes, asked->count, why);
     if (!error && asked->type == RESOURCE_TOPIC) {
         struct next_topic next = altered_topic(controller, asked);
         struct str message = STR("");

@@ -6,13 +6,13 @@
 #include "broker/base/metadata/levels.h"
 #include "common/minmax.h"
 
-int32_t default_factor(const struct controller *controller)
+int32_t default_factor(const struct settings *settings)
 {
-    int32_t factor = (int32_t)broker_setting_int(&controller->settings, DEFAULT_FACTOR_CONFIG);
-    if (broker_setting_given(&controller->settings, DEFAULT_FACTOR_CONFIG))
+    int32_t factor = (int32_t)broker_setting_int(settings, DEFAULT_FACTOR_CONFIG);
+    if (broker_setting_given(settings, DEFAULT_FACTOR_CONFIG))
         return factor;
 
-    int32_t open = count_open_brokers(controller->image);
+    int32_t open = count_open_brokers(settings->image);
     if (open == 0) /* The placement fails, and says why. */
         return 1;
     return min_of(open, factor);
@@ -28,7 +28,7 @@ int32_t image_growing_factor(const struct image *image, struct str topic)
 void default_factor_mark(struct controller *controller, struct str topic)
 {
     const struct settings *settings = &controller->settings;
-    bool is_short = default_factor(controller) < broker_setting_int(settings, DEFAULT_FACTOR_CONFIG);
+    bool is_short = default_factor(settings) < broker_setting_int(settings, DEFAULT_FACTOR_CONFIG);
 
     if (is_short && image_feature(controller->image, CAIRN_FEATURE) >= CAIRN_JOURNAL)
         controller_set_config(controller, RESOURCE_GROWING_TOPIC, topic, STR(GROWING_FACTOR),

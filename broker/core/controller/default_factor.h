@@ -20,7 +20,7 @@
 #define DEFAULT_FACTOR_CONFIG "default.replication.factor"
 #define GROWING_FACTOR "replication.factor"
 
-int32_t default_factor(const struct controller *controller);
+int32_t default_factor(const struct settings *settings);
 
 /* The topic has just been created with default_factor(). */
 void default_factor_mark(struct controller *controller, struct str topic);

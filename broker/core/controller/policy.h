@@ -42,6 +42,10 @@ struct policy {
     void (*prepare_configs)(struct controller *, const struct next_topic *);
     void (*on_topic_configs)(struct controller *, struct str topic);
 
+    /* Checks a change of a group's configs, unless a mirror copies them. */
+    int16_t (*check_group)(const struct controller *, struct str group, const struct config_edit *edits,
+                           int32_t count, struct buf *why);
+
     /* These enclose a change of any resource's configs. The second gets the note that the first returned. */
     void *(*before_alter)(const struct controller *, int32_t type, struct str name, struct arena *);
     void (*after_alter)(struct controller *, int32_t type, struct str name, void *note);

@@ -102,7 +102,7 @@ static struct next_topic asked_topic(const struct controller *controller,
                                ? (int32_t)broker_setting_int(&controller->settings, "num.partitions")
                                : asked->num_partitions;
     next.replication_factor =
-        asked->replication_factor == -1 ? default_factor(controller) : asked->replication_factor;
+        asked->replication_factor == -1 ? default_factor(&controller->settings) : asked->replication_factor;
     return next;
 }
 

@@ -1,13 +1,16 @@
 /*
- * rule_findings.c - what `cairn doctor` says of configs in which nodes differ, and of wrong addresses.
+ * rule_findings.c - what `cairn doctor` says of configs in which nodes differ, of limits for topics
+ * that cannot work, and of wrong addresses.
  *
- * All of it comes from the metadata, so every broker words it alike, also for nodes that are stopped.
+ * All but a broker's defaults comes from the metadata, so every broker words it alike, also for stopped
+ * nodes.
  */
 #include "broker/front/health/node_health.h"
 
 #include "broker/base/metadata/client_auth.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
+#include "broker/core/controller/policies/topic_limits.h"
 #include "common/minmax.h"
 
 enum { SHOWN_VALUE_MAX = 300, SHOWN_VALUES_MAX = 8 };
@@ -162,6 +165,31 @@ static void report_client_auth(const struct rule_survey *survey, int32_t id)
                 " the same value on all nodes and restart the changed ones, or finish the rolling change"));
 }
 
+/* ---- limits for topics ---- */
+
+static void report_limits(const struct rule_survey *survey, int32_t controller_id)
+{
+    const struct settings *settings = &survey->view->settings;
+    struct topic_limits limits = topic_limits_on_node(survey->image, controller_id, survey->arena);
+    if (limits.min_factor > (int64_t)survey->image->brokers.count) {
+        add(survey,
+            TEXT(POLICY_MIN_FACTOR "=%lld is above the number of brokers, %zu", (long long)limits.min_factor,
+                 (size_t)survey->image->brokers.count),
+            STR("Only super users can create topics."), STR("lower the limit, or add brokers"));
+        limits.min_factor = 0;
+    }
+
+    struct buf why = {0};
+    bool creates = broker_setting_bool(settings, "auto.create.topics.enable") ||
+                   broker_setting_bool(settings, "errors.deadletterqueue.auto.create.topics.enable");
+    if (creates && topic_limits_refuse_defaults(limits, settings, &why))
+        add(survey,
+            TEXT("the brokers' defaults break a limit for topics: %.*s", (int)why.size, (char *)why.data),
+            STR("Automatic creation fails, and so does any other that relies on that default."),
+            STR("change the default or the limit, or switch automatic creation off"));
+    buf_free(&why);
+}
+
 /* ---- addresses ---- */
 
 static struct str inter_broker_address(const struct rule_survey *survey, const struct meta_broker *broker)
@@ -219,6 +247,8 @@ void rule_findings_describe(const struct health *health, struct arena *arena,
     for (size_t i = 0; i < survey.nodes.count; i++) {
         int32_t id = survey.nodes.items[i].id;
         report_client_auth(&survey, id);
+        if (survey.nodes.items[i].is_controller)
+            report_limits(&survey, id);
         if (image_broker_alive(view->image, id))
             report_address(&survey, image_broker(view->image, id));
     }

@@ -123,9 +123,13 @@ static struct alter_client_quotas_request_entry read_entity(const struct args *a
             exit_misused(
                 arena_printf(arena, "give %s or %s, not both", parts[part].option, parts[part].default_option)
                     .data);
+
+        struct str entity = str_of(name);
+        if (name && strcmp(parts[part].type, "user") == 0)
+            (void)str_take_prefix(&entity, "User:");
         if (name || is_default)
-            entry.entity.items[entry.entity.count++] = (struct alter_client_quotas_request_entity){
-                str_of(parts[part].type), name ? str_of(name) : STR_NULL};
+            entry.entity.items[entry.entity.count++] =
+                (struct alter_client_quotas_request_entity){str_of(parts[part].type), entity};
     }
 
     if (entry.entity.count == 0)

@@ -73,6 +73,11 @@ def test_set_list_and_delete(clusters: Clusters) -> None:
     cluster.cairn("quota", "delete", "--ip", "10.0.0.1")
     assert listed(cluster, "quota") == [("controller_mutation_rate",)]
 
+    cluster.cairn("quota", "set", "producer_byte_rate=1", "--user", "User:bob", "--client-id", "User:c")
+    assert ("bob", "User:c") in listed(cluster, "user", "client_id")
+    cluster.cairn("quota", "delete", "--user", "User:bob", "--client-id", "User:c")
+    assert listed(cluster, "quota") == [("controller_mutation_rate",)]
+
 
 def test_eight_loops_count_each_user_and_quota(clusters: Clusters) -> None:
     cluster = start_with_users(clusters, 2)

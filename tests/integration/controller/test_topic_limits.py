@@ -9,11 +9,14 @@ from support.http_api import SASL_PORT, Api, password_of, start_secured
 from support.listener_tools import Connection
 from support.mirror_sync import mirror, problem
 from support.schemas import call
+from support.share_client import set_group
 from support.share_dlq import configure, wait_for_failure
 
 FACTOR, PARTITIONS, RETENTION = (f"topic.policy.{name}" for name in ("min.replication.factor", "max.partitions", "max.retention.ms"))
 DAY = 86400000
-POLICY_VIOLATION, TOPIC = 44, 2
+HOUR = DAY // 24
+AHEAD = "message.timestamp.after.max.ms"
+POLICY_VIOLATION, TOPIC, GROUP = 44, 2, 32
 SMALL = {"offsets_topic_num_partitions": 3, "share_coordinator_state_topic_num_partitions": 3}
 Clusters = Callable[..., Cluster]
 
@@ -40,9 +43,9 @@ def create(cluster: Cluster, topics: list[dict[str, Any]], validate_only: bool =
     return broken(call(cluster.nodes[1], "create_topics", 5, topics=topics, timeout_ms=30000, validate_only=validate_only)["topics"][0])
 
 
-def alter(cluster: Cluster, topic: str, name: str, value: Any, operation: int = 0) -> str | None:
+def alter(cluster: Cluster, topic: str, name: str, value: Any, operation: int = 0, kind: int = TOPIC) -> str | None:
     change = {"name": name, "config_operation": 1 if value is None else operation, "value": value and str(value)}
-    resource = {"resource_type": TOPIC, "resource_name": topic, "configs": [change]}
+    resource = {"resource_type": kind, "resource_name": topic, "configs": [change]}
     return broken(call(cluster.nodes[1], "incremental_alter_configs", 0, resources=[resource])["responses"][0])
 
 
@@ -130,16 +133,82 @@ def test_each_partition_keeps_its_replicas(clusters: Clusters) -> None:
     assert reassign(cluster, "t", 0, [2, 3]) is None
 
 
+def test_set_replication(clusters: Clusters) -> None:
+    cluster = clusters(2, admin_access="full", **PATIENT)
+    cluster.create("two", replicas=2)
+    cluster.create("one", replicas=1)
+    limit(cluster, f"{FACTOR}=3")
+
+    assert FACTOR in cluster.cairn("topic", "set-replication", "two", 1, status=1)
+    error = Api(cluster.nodes[2]).request("PUT", "/v1/topics/two/replication-factor", {"replicationFactor": 1}).json["error"]
+    assert error["code"] == "POLICY_VIOLATION"
+    cluster.cairn("topic", "set-replication", "one", 2)
+
+
+def test_a_super_user_sets_any_replication(clusters: Clusters) -> None:
+    cluster = clusters(2, super_users="User:ANONYMOUS", topic_policy_min_replication_factor=2, **PATIENT)
+    cluster.create("t", replicas=2)
+    cluster.cairn("topic", "set-replication", "t", 1)
+    wait_for(lambda: len(cluster.partition("t", 0)["replicas"]) == 1, "one replica to go")
+
+
+def test_what_adds_to_retention(clusters: Clusters) -> None:
+    cluster = clusters(1, errors_deadletterqueue_auto_create_topics_enable="true")
+    assert alter(cluster, "old", "share.delivery.delay.ms", 3 * DAY, kind=GROUP) is None
+    limit(cluster, f"{RETENTION}=1000")
+    cluster.create("t", retention_ms=1000)
+
+    for name, most in ((AHEAD, HOUR), ("file.delete.delay.ms", HOUR), ("segment.ms", 7 * DAY)):
+        assert [alter(cluster, "t", name, value) for value in (most + 1, most)] == [RETENTION, None]
+        assert create(cluster, new_topic("u", retention_ms=1000, **{name: 2**63 - 1})) == RETENTION
+    assert alter(cluster, "t", "message.timestamp.type", "LogAppendTime") is None
+    assert alter(cluster, "t", AHEAD, 2**63 - 1) is None
+    assert alter(cluster, "t", "message.timestamp.type", None) == RETENTION
+
+    assert [alter(cluster, "g", "share.delivery.delay.ms", value, kind=GROUP) for value in (HOUR + 1, HOUR)] == [RETENTION, None]
+    assert [alter(cluster, "g", "share.retry.backoff.ms", value, kind=GROUP) for value in (HOUR, 1000)] == [RETENTION, None]
+    assert alter(cluster, "g", "share.record.lock.duration.ms", HOUR, kind=GROUP) == RETENTION
+    assert [alter(cluster, "old", "share.delivery.delay.ms", days * DAY, kind=GROUP) for days in (2, 3)] == [None, RETENTION]
+
+    assert alter(cluster, "g", "errors.deadletterqueue.topic.name", "dlq.g", kind=GROUP) == RETENTION
+    cluster.create("dlq.g", retention_ms=1000, errors_deadletterqueue_group_enable="true")
+    assert alter(cluster, "g", "errors.deadletterqueue.topic.name", "dlq.g", kind=GROUP) is None
+
+    limit(cluster, f"{RETENTION}={DAY}")
+    assert [alter(cluster, "g", "share.delivery.delay.ms", value, kind=GROUP) for value in (DAY + 1, DAY)] == [RETENTION, None]
+
+
+def test_doctor_finds_limits_that_cannot_work(clusters: Clusters) -> None:
+    cluster = clusters(2, start=False, **PATIENT)
+    cluster.nodes[1].start(topic_policy_max_partitions=4)
+    cluster.nodes[2].start()
+    cluster.wait_ready()
+
+    def expect(*texts: str) -> None:
+        def is_all_found() -> bool:
+            done = cluster.run("doctor")
+            return (done.returncode != 0) == bool(texts) and all(text in done.stdout for text in texts)
+        wait_for(is_all_found, f"doctor to report {texts}")
+
+    expect(f"{PARTITIONS} differs between nodes: 4 on node 1; none on node 2")
+    limit(cluster, f"{PARTITIONS}=4", f"{FACTOR}=2", f"{RETENTION}={7 * DAY}")
+    expect()
+    limit(cluster, f"{FACTOR}=3", f"{RETENTION}={DAY}")
+    expect(f"{FACTOR}=3 is above the number of brokers, 2", f"defaults break a limit for topics: The default retention.ms={7 * DAY}")
+
+
 def test_topics_that_brokers_create(clusters: Clusters) -> None:
     """The broker is a super user, which must not help those who make it create a topic."""
     cluster = clusters(1, super_users="User:ANONYMOUS", num_partitions=3, errors_deadletterqueue_auto_create_topics_enable="true", **SMALL)
+    set_group(cluster, errors_deadletterqueue_topic_name="dlq.g")
     limit(cluster, f"{PARTITIONS}=2", f"{RETENTION}={DAY}")
+    assert alter(cluster, "other", "errors.deadletterqueue.topic.name", "dlq.other", kind=GROUP) == PARTITIONS
     cluster.create("t", retention_ms=-1)
     kcat(cluster, "-P", "-t", "t", text="job\n")
 
     configure(cluster).reject(1)
     wait_for_failure(cluster.nodes[1])
-    assert "POLICY_VIOLATION" in cluster.nodes[1].log()
+    assert f"it cannot be created: 3 partitions are more than {PARTITIONS}=2" in cluster.nodes[1].log()
     assert set(topics_of(cluster)) == {"t", "__consumer_offsets", "__share_group_state"}
 
     source = clusters(1)

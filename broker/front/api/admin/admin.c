@@ -122,7 +122,7 @@ static bool may_ask(const void *who, enum acl_operation operation, enum acl_reso
 }
 
 /* A broker is usually a super user, but the dead-letter topics that it creates are a client's choice. */
-static bool is_of_super_user(const struct controller_api *api, const struct request *request)
+bool is_of_super_user(const struct controller_api *api, const struct request *request)
 {
     return map_get_str(&api->view->acl_rules.super_users, request_user(request)) &&
            !str_is(request->client_id, "cairn-broker");

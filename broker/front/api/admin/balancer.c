@@ -45,7 +45,9 @@ static void audit(const struct request *request)
 void handle_alter_balancer(struct controller_api *api, struct request *request)
 {
     struct alter_balancer_response *response = wire_new(&request->arena, alter_balancer_response);
+    api->quorum->controller->serves_super_user = is_of_super_user(api, request);
     balancing_alter(api->quorum, request->body, &request->arena, response);
+    api->quorum->controller->serves_super_user = false;
 
     bool has_decided = api->quorum->controller->decided.count > 0;
     if (has_decided && !response->error_code)

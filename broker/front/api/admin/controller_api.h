@@ -50,6 +50,9 @@ void handle_allocate_producer_ids(struct controller_api *api, struct request *re
 void handle_controller_registration(struct controller_api *api, struct request *request);
 void handle_assign_replicas_to_dirs(struct controller_api *api, struct request *request);
 
+/* Whether the limits for topics do not hold for this request. */
+bool is_of_super_user(const struct controller_api *api, const struct request *request);
+
 /* `spread`: and known to all living brokers, or three seconds have passed. Whoever asks one of them next
  * finds what he has just been told. */
 void reply_when_committed(struct controller_api *api, struct request *request, const void *response,
