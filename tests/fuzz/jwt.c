@@ -5,14 +5,19 @@
  *     c  HEADER \n CLAIMS \n SIGNATURE \n JWKS, with the first three not yet encoded
  *     k  TOKEN \n JWKS
  *     s  PATH \n CLAIMS, with the path of a user's name for Strimzi's validator
+ *     g  PATH \n CLAIMS, with the path of the groups
+ *     d  the digests of groups, as nodes send them
  *     r  the response of a token endpoint
  */
 #include "tests/fuzz/fuzz.h"
 
+#include "broker/base/sasl/groups_claim.h"
 #include "broker/base/sasl/jwt_keys.h"
 #include "broker/base/sasl/oauth_message.h"
 #include "broker/base/sasl/strimzi.h"
 #include "common/printable.h"
+
+#include <jansson.h>
 
 #define NOW_MS 1700000000000LL
 
@@ -160,6 +165,38 @@ static void read_as_strimzi(struct str text)
     arena_free(&arena);
 }
 
+static bool read_digests(struct bytes bytes)
+{
+    struct user_groups groups;
+    bool is_good = user_groups_read(bytes, &groups);
+
+    verify(user_groups_bytes(groups).size == (is_good ? bytes.size : 0));
+    for (int32_t i = 0; i < groups.count; i++)
+        verify(user_groups_has(groups, &groups.items[i]));
+    return is_good;
+}
+
+static void read_groups(struct str text)
+{
+    struct arena arena = {0};
+    struct buf why = {0};
+    struct strimzi_claim claim;
+    struct user_group_list groups;
+    char *path = mem_copy_str(take_line(&text));
+    json_t *claims = json_loadb(text.data, (size_t)text.size, 0, NULL);
+
+    enum err err = groups_claim_parse(OAUTH_GROUPS_CLAIM, path, &arena, &claim, &why);
+    if (!err && json_is_object(claims)) {
+        err = groups_claim_read(claims, &claim, &groups, &why);
+        verify(read_digests(user_groups_bytes(user_groups_of(&groups))));
+    }
+    check_reason(err == ERR_MISSING ? OK : err, &why);
+
+    json_decref(claims);
+    mem_free(path);
+    arena_free(&arena);
+}
+
 void fuzz_jwt(const uint8_t *data, size_t size)
 {
     if (size == 0)
@@ -171,6 +208,10 @@ void fuzz_jwt(const uint8_t *data, size_t size)
         read_response(text);
     } else if (data[0] == 's') {
         read_as_strimzi(text);
+    } else if (data[0] == 'g') {
+        read_groups(text);
+    } else if (data[0] == 'd') {
+        read_digests((struct bytes){data + 1, text.size});
     } else if (data[0] == 'k') {
         struct str token = take_line(&text);
         read_with_keys(token, text);

@@ -91,7 +91,7 @@ void fuzz_acl(const uint8_t *data, size_t size)
             acls_remove(&acls, &acl);
         else
             acls_add(&acls, &acl);
-        struct acl_who who = {&rules, &acls, STR("u"), acl.host};
+        struct acl_who who = {&rules, &acls, STR("u"), acl.host, {0}};
         enum acl_resource resource = (enum acl_resource)acl.resource;
         int32_t may = acl_operations(&who, resource, acl.name);
         verify((may & ~acl_operations_on(resource)) == 0);

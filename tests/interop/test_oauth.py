@@ -1,5 +1,6 @@
 """OAUTHBEARER with oauth2-mock-server, the Java client and librdkafka. Apache Kafka passes with the same configs."""
 
+import contextlib
 import os
 import subprocess
 
@@ -11,6 +12,7 @@ from programs import HERE, PYTHON
 from referee import KafkaCluster
 from support.cluster import CONTROLLER_PORT, GUARD_S, PATIENT, Cluster
 from support.identity_provider import IdentityProvider, claims, unsecured
+from support.oauth_nodes import start_with_groups
 from support.oauth_tools import (INVALID, LOGIN, MODULE, UNSECURED_VALIDATOR, VALIDATOR, accepted_tokens, error_of, first_messages,
                                  outcome, rejected_tokens, signing_keys, validator_settings)
 from transcript import TOOLS
@@ -113,20 +115,55 @@ def test_the_java_client_produces_and_consumes_under_acls(cluster, issuer, java,
     assert run("kafka-console-consumer", "--group", "java", "--from-beginning", "--max-messages", 1).startswith("from Java\n")
 
 
+def run_librdkafka(topic, servers, token_url, client, scope="kafka"):
+    settings = {"bootstrap.servers": servers, "security.protocol": "sasl_plaintext", "sasl.mechanism": "OAUTHBEARER",
+                "sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.token.endpoint.url": token_url,
+                "sasl.oauthbearer.client.id": client, "sasl.oauthbearer.client.secret": f"{client}-secret",
+                "sasl.oauthbearer.scope": scope}
+    return subprocess.run([PYTHON, os.path.join(HERE, "oauth", "client.py"), topic, *map("=".join, settings.items())],
+                          env=os.environ | {"PYTHONPATH": os.path.join(BUILT, "python")}, stdout=subprocess.PIPE, text=True,
+                          timeout=2 * GUARD_S, check=False).stdout
+
+
 def test_librdkafka_produces_and_consumes_under_acls(cluster, issuer):
     def run(client, scope="kafka"):
-        settings = {"bootstrap.servers": cluster.oauth, "security.protocol": "sasl_plaintext", "sasl.mechanism": "OAUTHBEARER",
-                    "sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.token.endpoint.url": f"{issuer}/token",
-                    "sasl.oauthbearer.client.id": client, "sasl.oauthbearer.client.secret": f"{client}-secret",
-                    "sasl.oauthbearer.scope": scope}
-        return subprocess.run([PYTHON, os.path.join(HERE, "oauth", "client.py"), "rdkafka", *map("=".join, settings.items())],
-                              env=os.environ | {"PYTHONPATH": os.path.join(BUILT, "python")}, stdout=subprocess.PIPE, text=True,
-                              timeout=2 * GUARD_S, check=False).stdout
+        return run_librdkafka("rdkafka", cluster.oauth, f"{issuer}/token", client, scope)
 
     create_for_alice(cluster, "rdkafka")
     assert "TOPIC_AUTHORIZATION_FAILED" in run("bob")
     assert INVALID in run("alice", scope="elsewhere")
     assert run("alice") == "from librdkafka\n"
+
+
+def test_the_acls_of_groups_hold_for_both_clients(keys, tmp_path):
+    key = keys["p256"]
+    with IdentityProvider(key) as provider, pytest.MonkeyPatch.context() as patch, contextlib.ExitStack() as stack:
+        patch.setenv("JAVA_TOOL_OPTIONS", ALLOWED_URLS + provider.token_url)
+        jvm = stack.enter_context(contextlib.closing(Jvm()))
+        cluster = Cluster(nodes=1, **PATIENT)
+        stack.callback(cluster.end, False)
+        address = start_with_groups(cluster, provider).nodes[1].host + ":9094"
+        cluster.cairn("acl", "add", "Group:staff", "all", "--topic", "t", "--group", "t")
+        cluster.cairn("acl", "add", "Group:guests", "all", "--topic", "t", "--deny")
+        cluster.create("t")
+
+        path = tmp_path / "client.properties"
+        path.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.jaas.config={jaas('alice')}\n"
+                        f"sasl.oauthbearer.token.endpoint.url={provider.token_url}\nsasl.login.callback.handler.class={LOGIN}\n")
+
+        def java_produces():
+            command = jvm.start(TOOLS["kafka-console-producer"], "--bootstrap-server", address, "--command-config", path,
+                                "--topic", "t", "--sync", text="from Java\n")
+            return command.wait(None) + command.err
+
+        provider.claims = {"groups": ["staff", "guests"]}
+        assert "TOPIC_AUTHORIZATION_FAILED" in run_librdkafka("t", address, provider.token_url, "alice")
+        assert "TopicAuthorizationException" in java_produces()
+
+        provider.claims = {"groups": ["staff"]}
+        assert run_librdkafka("t", address, provider.token_url, "alice") == "from librdkafka\n"
+        java_produces()
+        assert cluster.cairn("consume", "t", "--until-end") == "from librdkafka\nfrom Java\n"
 
 
 def test_signed_tokens_give_the_same_principals_and_errors(cluster, keys):

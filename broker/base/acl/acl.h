@@ -9,6 +9,8 @@
  * To allow READ, WRITE, DELETE or ALTER allows DESCRIBE as well, and ALTER_CONFIGS allows DESCRIBE_CONFIGS.
  * Denying implies nothing.
  *
+ * Unlike in Kafka, a binding for Group:NAME counts for each user that has this group.
+ *
  * PURE. The numbers are Kafka's.
  */
 #ifndef BROKER_ACL_ACL_H
@@ -17,6 +19,7 @@
 #include "common/buf.h"
 #include "common/err.h"
 #include "common/map.h"
+#include "common/user_groups.h"
 #include "common/vec.h"
 
 enum { ACL_ANY = 1 }; /* In a filter, of all of the following. */
@@ -56,7 +59,7 @@ enum acl_permission { ACL_DENY = 2, ACL_ALLOW, ACL_PERMISSIONS };
 struct acl {
     int8_t resource, pattern, operation, permission;
     struct str name;
-    struct str principal; /* "User:NAME"; "User:*" is everybody. */
+    struct str principal; /* "User:NAME" or "Group:NAME". "User:*" is everybody, and "Group:*" nobody. */
     struct str host;      /* An address, a net like 10.1.0.0/16, or *. */
 };
 
@@ -76,6 +79,7 @@ struct acl_set { /* All for one pattern. Never changes while somebody else holds
     VEC(struct acl) list;
     struct acl_digest digest;
     struct acl_index *index; /* See set.h. Without one, the list is scanned. */
+    bool has_group_digests;  /* See set.h. A set that is filled by hand has none. */
 };
 
 typedef VEC(const struct acl_set *) acl_sets;
@@ -110,6 +114,11 @@ bool acl_fits(const struct acl *filter, const struct acl *acl);
 const char *acl_fault(const struct acl *acl);
 const char *acl_filter_fault(const struct acl *filter); /* The same of a filter. */
 
+/* ---- principals.c ---- */
+bool acl_principal_is_group(struct str principal); /* Can it count for the members of a group? */
+/* Can one client be both? Any user may be in any group. */
+bool acl_principals_overlap(struct str one, struct str other);
+
 /* ---- hosts.c ---- */
 bool acl_host_fits(struct str pattern, struct str host); /* An address, a net or *. */
 bool acl_host_good(struct str pattern);                  /* false: it is meant to be a net and is none. */
@@ -134,6 +143,7 @@ struct acl_who {
     const struct acls *acls;
     struct str user; /* Without type. */
     struct str host;
+    struct user_groups groups;
 };
 
 bool acl_may(const struct acl_who *who, enum acl_operation operation, enum acl_resource resource,

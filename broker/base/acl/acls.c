@@ -228,7 +228,8 @@ static void push_candidates(acl_sets *sets, const struct acls *acls, const struc
         if (matches && !str_is(filter->name, "*"))
             push_set(sets, table, STR("*"));
     } else if (filter->principal.size >= 0) {
-        push_sets_of(sets, acls, acl_principal_name(filter->principal), resource, pattern);
+        struct user_group group;
+        push_sets_of(sets, acls, acl_principal_key(filter->principal, &group), resource, pattern);
     } else {
         for (size_t at = 0; map_next(table, &at, &set);)
             vec_push(sets, set);
@@ -244,9 +245,10 @@ void acls_each_fitting(const struct acls *acls, const struct acl *filter,
             if (acls->sets[resource][pattern].count && table_fits(filter, resource, pattern))
                 push_candidates(&sets, acls, filter, resource, pattern);
 
-    struct str name = acl_principal_name(filter->principal);
+    struct user_group group;
+    struct str key = acl_principal_key(filter->principal, &group);
     for (size_t i = 0; i < sets.count; i++) {
-        struct acl_search search = acl_set_search(sets.items[i], name, filter->host);
+        struct acl_search search = acl_set_search(sets.items[i], key, filter->host);
         for (const struct acl *acl; (acl = acl_search_next(&search));)
             if (acl_fits(filter, acl))
                 each(context, acl);

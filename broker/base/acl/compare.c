@@ -164,8 +164,7 @@ static bool has_allow_for(const acl_sets *sets, struct str principal)
     const struct acl *acl;
 
     for (size_t at[2] = {0}; (acl = next_differing(sets, &(acl_sets){0}, at));) {
-        bool overlaps = str_eq(acl->principal, principal) || str_is(acl->principal, EVERYBODY) ||
-                        str_is(principal, EVERYBODY);
+        bool overlaps = acl_principals_overlap(acl->principal, principal);
         if (overlaps && acl->permission == ACL_ALLOW && acl_covers(acl, ACL_DESCRIBE))
             return true;
     }

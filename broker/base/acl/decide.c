@@ -62,23 +62,42 @@ void acl_rules_free(struct acl_rules *rules)
 
 /* ---- bindings ---- */
 
-/* Steps through the names of the principals whose ACLs count for the caller. `at` begins at 0. */
-static bool next_principal(const struct acl_who *who, int *at, struct str *name)
+/* Steps through the keys of the principals whose ACLs count for the caller. `at` begins at 0. */
+static bool next_principal(const struct acl_who *who, int *at, struct str *key)
 {
-    enum { PRINCIPALS = 2 };
+    enum { USERS = 2 };
+    int index = (*at)++;
 
-    *name = *at == 0 ? who->user : STR("*");
-    return (*at)++ < PRINCIPALS;
+    if (index < USERS)
+        *key = index == 0 ? who->user : STR("*");
+    else if (index < USERS + who->groups.count)
+        *key = acl_group_key(&who->groups.items[index - USERS]);
+    return index < USERS + who->groups.count;
+}
+
+static bool names_group(const struct acl *acl, bool has_digest, const struct acl_who *who)
+{
+    if (!acl_principal_is_group(acl->principal))
+        return false;
+
+    struct user_group group = has_digest ? *acl_stored_group(acl) : acl_group_of(acl->principal);
+    return user_groups_has(who->groups, &group);
+}
+
+static bool is_about(const struct acl *acl, bool has_digest, const struct acl_who *who)
+{
+    const char *name = acl->principal.data + USER_TYPE_SIZE;
+    int32_t size = acl->principal.size - USER_TYPE_SIZE;
+    bool is_for_user = size > 0 && memcmp(acl->principal.data, USER_TYPE, USER_TYPE_SIZE) == 0;
+    bool is_named = is_for_user ? str_eq((struct str){name, size}, who->user) || (size == 1 && *name == '*')
+                                : who->groups.count > 0 && names_group(acl, has_digest, who);
+
+    return is_named && acl_host_fits(acl->host, who->host);
 }
 
 bool acl_is_about(const struct acl *acl, const struct acl_who *who)
 {
-    const char *name = acl->principal.data + USER_TYPE_SIZE;
-    int32_t size = acl->principal.size - USER_TYPE_SIZE;
-    if (size < 1 || memcmp(acl->principal.data, USER_TYPE, USER_TYPE_SIZE) != 0)
-        return false;
-    return (str_eq((struct str){name, size}, who->user) || (size == 1 && *name == '*')) &&
-           acl_host_fits(acl->host, who->host);
+    return is_about(acl, false, who);
 }
 
 bool acl_covers(const struct acl *acl, enum acl_operation operation)
@@ -98,10 +117,10 @@ struct verdict {
     bool allowed, denied;
 };
 
-static void weigh(const struct acl_who *who, enum acl_operation operation, const struct acl *acl,
-                  struct verdict *verdict)
+static void weigh(const struct acl_who *who, enum acl_operation operation, const struct acl_set *set,
+                  const struct acl *acl, struct verdict *verdict)
 {
-    if (!acl_covers(acl, operation) || !acl_is_about(acl, who))
+    if (!acl_covers(acl, operation) || !is_about(acl, set->has_group_digests, who))
         return;
     verdict->denied |= acl->permission == ACL_DENY;
     verdict->allowed |= acl->permission == ACL_ALLOW;
@@ -111,28 +130,29 @@ static void consult_index(const struct acl_who *who, enum acl_operation operatio
                           struct verdict *verdict)
 {
     const struct str hosts[] = {who->host, STR("*")}; /* The second search also yields the subnets. */
-    struct str name;
+    struct str key;
 
-    for (int at = 0; next_principal(who, &at, &name);)
+    for (int at = 0; next_principal(who, &at, &key);)
         for (size_t i = 0; i < countof(hosts); i++) {
-            struct acl_search search = acl_set_search(set, name, hosts[i]);
+            struct acl_search search = acl_set_search(set, key, hosts[i]);
             for (const struct acl *acl; !verdict->denied && (acl = acl_search_next(&search));)
-                weigh(who, operation, acl, verdict);
+                weigh(who, operation, set, acl, verdict);
         }
 }
 
 static void consult_set(const struct acl_who *who, enum acl_operation operation, const struct acl_set *set,
                         struct verdict *verdict)
 {
+    enum { SCANNED_FOR_GROUP = 2 }; /* Scanning so many ACLs costs less than the searches for one group. */
     if (!set)
         return;
 
     verdict->found = true;
-    if (set->index)
+    if (set->index && set->list.count > (size_t)who->groups.count * SCANNED_FOR_GROUP)
         consult_index(who, operation, set, verdict);
     else
         for (size_t i = 0; i < set->list.count && !verdict->denied; i++)
-            weigh(who, operation, &set->list.items[i], verdict);
+            weigh(who, operation, set, &set->list.items[i], verdict);
 }
 
 static void consult(const struct acl_who *who, enum acl_operation operation, const struct map *sets,
@@ -203,9 +223,9 @@ static bool allows_any(const struct acl_who *who, enum acl_operation operation, 
 }
 
 static bool own_acls_allow_any(const struct acl_who *who, enum acl_operation operation,
-                               enum acl_resource resource, struct str name)
+                               enum acl_resource resource, struct str key)
 {
-    const struct acl_principal *principal = map_get_str(&who->acls->principals, name);
+    const struct acl_principal *principal = map_get_str(&who->acls->principals, key);
 
     for (size_t i = 0; principal && i < principal->rights.count; i++) {
         const struct acl_right *right = &principal->rights.items[i];
@@ -234,9 +254,9 @@ bool acl_may_somewhere(const struct acl_who *who, enum acl_operation operation, 
                allows_any(who, operation, resource, &sets[ACL_PREFIXED], false);
 
     /* A DENY that covers an ALLOW's own pattern covers all narrower ones, so those need no look. */
-    struct str name;
-    for (int at = 0; next_principal(who, &at, &name);)
-        if (own_acls_allow_any(who, operation, resource, name))
+    struct str key;
+    for (int at = 0; next_principal(who, &at, &key);)
+        if (own_acls_allow_any(who, operation, resource, key))
             return true;
     return false;
 }

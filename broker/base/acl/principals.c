@@ -1,8 +1,44 @@
 /* principals.c - see principals.h. */
 #include "broker/base/acl/principals.h"
 
-#include "broker/base/acl/set.h"
 #include "common/check.h"
+
+#define GROUP_TYPE "Group:"
+
+/* ---- names ---- */
+
+bool acl_principal_is_group(struct str principal)
+{
+    return str_take_prefix(&principal, GROUP_TYPE) && principal.size > 0 && !str_is(principal, "*");
+}
+
+static bool may_be_anybody(struct str principal)
+{
+    return str_is(principal, "User:*") || acl_principal_is_group(principal);
+}
+
+bool acl_principals_overlap(struct str one, struct str other)
+{
+    return str_eq(one, other) || may_be_anybody(one) || may_be_anybody(other);
+}
+
+struct user_group acl_group_of(struct str principal)
+{
+    return user_group_of(str_after(principal, STR(GROUP_TYPE).size));
+}
+
+struct str acl_principal_key(struct str principal, struct user_group *room)
+{
+    if (acl_principal_is_group(principal)) {
+        *room = acl_group_of(principal);
+        return acl_group_key(room);
+    }
+
+    const char *colon = principal.size > 0 ? memchr(principal.data, ':', (size_t)principal.size) : NULL;
+    return colon ? str_after(principal, (int32_t)(colon - principal.data) + 1) : principal;
+}
+
+/* ---- the index ---- */
 
 static void copy_entries(struct map *to, const struct map *from)
 {
@@ -63,8 +99,9 @@ static struct acl_right *right_of(struct acl_principal *principal, const struct 
 
 void acl_principals_count(struct map *principals, const struct acl *acl, int change)
 {
-    struct str name = acl_principal_name(acl->principal);
-    struct acl_principal *principal = own_entry(principals, name);
+    struct user_group group;
+    struct str key = acl_principal_key(acl->principal, &group);
+    struct acl_principal *principal = own_entry(principals, key);
     struct acl_right *right = right_of(principal, acl);
     intptr_t count = (intptr_t)map_get_str(&right->names, acl->name) + change;
     verify(change == 1 || change == -1);
@@ -81,7 +118,7 @@ void acl_principals_count(struct map *principals, const struct acl *acl, int cha
         vec_remove(&principal->rights, at);
     }
     if (principal->rights.count == 0)
-        unref(map_remove_str(principals, name));
+        unref(map_remove_str(principals, key));
 }
 
 void acl_principals_copy(struct map *to, const struct map *from)

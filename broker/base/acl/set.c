@@ -1,6 +1,7 @@
 /* set.c - see set.h. */
 #include "broker/base/acl/set.h"
 
+#include "broker/base/acl/principals.h"
 #include "common/check.h"
 #include "common/siphash.h"
 
@@ -19,12 +20,6 @@ struct acl_index {
     struct acl_rings rings[RING_KINDS];
 };
 
-struct str acl_principal_name(struct str principal)
-{
-    const char *colon = principal.size > 0 ? memchr(principal.data, ':', (size_t)principal.size) : NULL;
-    return colon ? str_after(principal, (int32_t)(colon - principal.data) + 1) : principal;
-}
-
 /* ---- the index ---- */
 
 static bool matches_by_text(struct str host)
@@ -32,10 +27,10 @@ static bool matches_by_text(struct str host)
     return !str_is(host, "*") && !str_has_char(host, '/') && !str_has_char(host, ':');
 }
 
-static int64_t hash_of(enum ring_kind kind, struct str name, struct str host)
+static int64_t hash_of(enum ring_kind kind, struct str key, struct str host)
 {
     uint64_t of_name[2], of_both[2];
-    siphash128((const uint64_t[2]){0}, name.data, (size_t)name.size, of_name);
+    siphash128((const uint64_t[2]){0}, key.data, (size_t)key.size, of_name);
     if (kind == BY_NAME || !matches_by_text(host))
         return (int64_t)of_name[0];
 
@@ -46,7 +41,8 @@ static int64_t hash_of(enum ring_kind kind, struct str name, struct str host)
 static int64_t hash_at(const struct acl_set *set, enum ring_kind kind, int32_t at)
 {
     const struct acl *acl = &set->list.items[at];
-    return hash_of(kind, acl_principal_name(acl->principal), acl->host);
+    struct user_group group;
+    return hash_of(kind, acl_principal_key(acl->principal, &group), acl->host);
 }
 
 static int32_t first_of(const struct acl_rings *rings, int64_t hash)
@@ -109,14 +105,14 @@ static void drop_index(struct acl_set *set)
 
 /* ---- searching ---- */
 
-struct acl_search acl_set_search(const struct acl_set *set, struct str name, struct str host)
+struct acl_search acl_set_search(const struct acl_set *set, struct str key, struct str host)
 {
-    if (!set->index || name.size < 0)
+    if (!set->index || key.size < 0)
         return (struct acl_search){.set = set, .next = set->list.count ? 0 : -1};
 
     enum ring_kind kind = host.size < 0 ? BY_NAME : BY_NAME_AND_HOST;
     const struct acl_rings *rings = &set->index->rings[kind];
-    int32_t first = first_of(rings, hash_of(kind, name, host));
+    int32_t first = first_of(rings, hash_of(kind, key, host));
     return (struct acl_search){.set = set, .ring = rings->links.items, .first = first, .next = first};
 }
 
@@ -134,7 +130,8 @@ const struct acl *acl_search_next(struct acl_search *search)
 
 static const struct acl *find(const struct acl_set *set, const struct acl *acl)
 {
-    struct acl_search search = acl_set_search(set, acl_principal_name(acl->principal), acl->host);
+    struct user_group group;
+    struct acl_search search = acl_set_search(set, acl_principal_key(acl->principal, &group), acl->host);
     for (const struct acl *one; (one = acl_search_next(&search));)
         if (one->operation == acl->operation && one->permission == acl->permission &&
             str_eq(one->principal, acl->principal) && str_eq(one->host, acl->host))
@@ -152,7 +149,12 @@ bool acl_set_has(const struct acl_set *set, const struct acl *acl)
 /* One allocation holds the texts of an ACL, and `principal` is its start. */
 static void append(struct acl_set *set, struct acl acl)
 {
-    char *text = mem_alloc((size_t)acl.principal.size + (size_t)acl.host.size + 1);
+    size_t size = (size_t)acl.principal.size + (size_t)acl.host.size;
+    bool is_group = acl_principal_is_group(acl.principal);
+    char *text = mem_alloc(size + (is_group ? USER_GROUP_SIZE : 1));
+    if (is_group)
+        *(struct user_group *)(text + size) = acl_group_of(acl.principal);
+
     memcpy(text, acl.principal.data, (size_t)acl.principal.size);
     memcpy(text + acl.principal.size, acl.host.data, (size_t)acl.host.size);
     acl.name.data = set->name;
@@ -220,6 +222,7 @@ struct acl_set *acl_set_new(struct str name)
 {
     struct acl_set *set = mem_zalloc(sizeof *set);
     set->refs = 1;
+    set->has_group_digests = true;
     set->name = mem_copy_text(name.data, (size_t)name.size);
     return set;
 }

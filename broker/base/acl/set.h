@@ -2,8 +2,10 @@
  * set.h - the ACLs of one resource pattern, and finding those of a principal among them.
  *
  * A small set is scanned. A large one has an index, in which ACLs with the same hash form a ring: one ring
- * for each principal's name, and one for each name and IPv4 address. A name's ACLs for all other hosts, which
+ * for each principal's key, and one for each key and IPv4 address. A key's ACLs for all other hosts, which
  * are *, subnets and IPv6 addresses, share a ring, because they do not match by their text.
+ *
+ * principals.h has the keys.
  *
  * A search therefore yields candidates, and the caller compares each with what it looks for.
  *
@@ -26,8 +28,11 @@ void acl_set_add(struct acl_set *set, const struct acl *acl);
 /* The set must have one reference and the ACL. In a large set, the last ACL takes its place. */
 void acl_set_remove(struct acl_set *set, const struct acl *acl);
 
-/* What follows the type: "alice" of "User:alice". */
-struct str acl_principal_name(struct str principal);
+/* Of a group's ACL in a set with `has_group_digests`. The digest lies behind the ACL's texts. */
+static inline const struct user_group *acl_stored_group(const struct acl *acl)
+{
+    return (const struct user_group *)(acl->host.data + acl->host.size);
+}
 
 struct acl_search {
     const struct acl_set *set;
@@ -36,10 +41,10 @@ struct acl_search {
 };
 
 /*
- * The candidates include the ACLs of all principals with this name and exactly this host. A null `host` means
- * any host, and with a null `name` all ACLs are candidates.
+ * The candidates include the ACLs of all principals with this key and exactly this host. A null `host` means
+ * any host, and with a null `key` all ACLs are candidates.
  */
-struct acl_search acl_set_search(const struct acl_set *set, struct str name, struct str host);
+struct acl_search acl_set_search(const struct acl_set *set, struct str key, struct str host);
 const struct acl *acl_search_next(struct acl_search *search); /* It returns NULL at the end. */
 
 #endif

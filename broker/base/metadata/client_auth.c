@@ -2,12 +2,25 @@
 #include "broker/base/metadata/client_auth.h"
 
 #include "broker/base/metadata/dynamic_configs.h"
+#include "broker/base/sasl/groups_claim.h"
 
 #include <stdio.h>
 
 const char *client_auth_reported(const struct image *image, int32_t id)
 {
     return image_config(image, RESOURCE_NODE_CONFIGS, str_of(id_as_text(id).text), CLIENT_AUTH_CONFIG);
+}
+
+bool client_auth_reads_groups(const struct image *image)
+{
+    const struct image_broker *broker;
+
+    for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
+        const char *report = client_auth_reported(image, broker->info.id);
+        if (report && strstr(report, "/" OAUTH_GROUPS_CLAIM "=#"))
+            return true;
+    }
+    return false;
 }
 
 static bool next_listener(const char **at, struct str *listener, struct str *value)

@@ -44,6 +44,16 @@ enum { CAIRN_JOURNAL = 9 };
 /* A broker that supports this level has DescribeConnections and CloseConnections. */
 enum { CAIRN_CONNECTIONS = CAIRN_JOURNAL };
 
+/* The level at which every node keeps the groups of a user that another node passes on. */
+enum { CAIRN_USER_GROUPS = CAIRN_JOURNAL };
+
+#define USER_GROUPS_NEED "a login with groups needs cairn.version 9; finish the rolling upgrade first"
+
+static inline bool image_carries_groups(const struct image *image)
+{
+    return image_feature(image, CAIRN_FEATURE) >= CAIRN_USER_GROUPS;
+}
+
 bool broker_supports_level(const struct meta_broker *broker, int32_t level);
 
 /* Whether all registered brokers do. Controllers that are not brokers are not examined. */

@@ -3,12 +3,18 @@
 
 #include "broker/base/net/peer.h"
 #include "messages.h"
+#include "protocol/kafka_error.h"
 
 enum { ACT_AS_MS = 10000 };
 
 void act_as_put_message(const struct act_as_request *request, int32_t broker, struct bytes challenge,
                         struct buf *out)
 {
+    /* An older node skips the groups, and so finds the signature wrong. */
+    if (request->groups.size > 0) {
+        buf_printf(out, "Groups %d ", request->groups.size);
+        buf_put(out, request->groups.data, (size_t)request->groups.size);
+    }
     buf_printf(out, "ActAs %d %d %d ", broker, request->user.size, request->host.size);
     buf_put(out, request->user.data, (size_t)request->user.size);
     buf_put(out, request->host.data, (size_t)request->host.size);
@@ -21,7 +27,9 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
 static void send_request(struct peer *peer, struct bytes challenge)
 {
     struct act_as *act_as = peer->act_as;
-    struct act_as_request request = {.user = str_of(act_as->user), .host = str_of(act_as->host)};
+    struct act_as_request request = {.user = str_of(act_as->user),
+                                     .host = str_of(act_as->host),
+                                     .groups = user_groups_bytes(act_as->groups)};
     uint8_t proof[NODE_PROOF_SIZE];
 
     act_as->is_signed = challenge.size > 0;
@@ -51,8 +59,10 @@ static void on_response(void *context, enum err err, void *body, struct arena *a
         return;
     }
 
-    peer->act_as->error = response->error_code;
-    peer->act_as->is_accepted = !response->error_code;
+    /* A node that takes no signature has skipped the groups. */
+    bool lost_groups = !response->error_code && !peer->act_as->is_signed && peer->act_as->groups.count > 0;
+    peer->act_as->error = lost_groups ? (int16_t)KE_UNSUPPORTED_VERSION : response->error_code;
+    peer->act_as->is_accepted = !peer->act_as->error;
     if (peer->act_as->is_accepted)
         peer_greeted(peer, peer->act_as->session_ms);
     else

@@ -1,17 +1,19 @@
 /*
  * act_as.h - the last step of a peer's login, where it works for a client: ActAs makes the connection that
- * of the client's principal and address. api/security/act_as.c is the other side.
+ * of the client's principal, groups and address. api/security/act_as.c is the other side.
  */
 #ifndef BROKER_NET_ACT_AS_H
 #define BROKER_NET_ACT_AS_H
 
 #include "common/node_key.h"
+#include "common/user_groups.h"
 
 struct act_as_request;
 struct peer;
 
 struct act_as {
     char *user, *host;
+    struct user_groups groups;
     const struct node_key *key;
     int32_t broker;     /* The one that the peer connects to. */
     bool is_signed;     /* The latest request has a proof. */

@@ -336,35 +336,6 @@ void server_reap(struct server *server)
     }
 }
 
-struct str conn_user(const struct conn *conn)
-{
-    if (conn && conn->acts_as)
-        return str_of(conn->acts_as);
-    return conn && conn->user ? str_of(conn->user) : STR("ANONYMOUS");
-}
-
-struct str request_user(const struct request *request)
-{
-    return request->envelope ? request->envelope->user : conn_user(request->conn);
-}
-
-struct str conn_host(const struct conn *conn)
-{
-    return conn ? str_of(conn->acts_from ? conn->acts_from : conn->peer) : STR("");
-}
-
-struct str request_host(const struct request *request)
-{
-    return request->envelope ? request->envelope->host : conn_host(request->conn);
-}
-
-struct str request_via(const struct request *request)
-{
-    if (request->envelope)
-        return request->envelope->via;
-    return request->conn ? str_of(request->conn->acts_via) : STR_NULL;
-}
-
 static void set_text(char **place, struct str text)
 {
     mem_free(*place);
@@ -375,15 +346,6 @@ void conn_set_software(struct conn *conn, struct str name, struct str version)
 {
     set_text(&conn->software, name);
     set_text(&conn->software_version, version);
-}
-
-void conn_set_user(struct conn *conn, struct str name)
-{
-    char *user = mem_copy_text(name.data, (size_t)name.size);
-    mem_free(conn->user);
-    conn->user = user;
-    log_event(conn->server->logger, LOG_DEBUG, "net", "client successfully authenticated",
-              "peer=%s user=\"%s\"", conn->peer, user);
 }
 
 void server_close_all(struct server *server)
@@ -476,11 +438,12 @@ static bool read_header(struct request *request, struct cursor in, struct sender
     return good && wire_take_text(&request->arena, &request->client_id);
 }
 
-bool request_unwrap(struct request *request, struct bytes inner, struct str user, struct str host)
+bool request_unwrap(struct request *request, struct bytes inner, struct str user, struct str host,
+                    struct user_groups groups)
 {
     verify(!request->envelope && inner.size >= 0);
     request->envelope = arena_alloc(&request->arena, sizeof *request->envelope);
-    *request->envelope = (struct envelope){request->correlation_id, user, host, STR_NULL};
+    *request->envelope = (struct envelope){request->correlation_id, user, host, STR_NULL, groups};
     struct sender client;
     return read_header(request, cursor_of(inner.data, (size_t)inner.size), &client);
 }

@@ -26,6 +26,7 @@
 #include "common/logger.h"
 #include "common/quantiles.h"
 #include "common/timers.h"
+#include "common/user_groups.h"
 
 struct conn;
 struct request;
@@ -136,6 +137,7 @@ struct conn {
     char *user;                        /* See conn_user(). NULL: nobody has asked. */
     char *acts_as, *acts_from;         /* The user and the address that count after ActAs. NULL: none came. */
     char *acts_via;                    /* Its own principal, after an ActAs without a signature. */
+    struct user_groups groups;         /* Owned. See request_groups(). */
     char *software, *software_version; /* As the client calls itself (KIP-511); NULL: it has not. */
     int port;                          /* The peer's; 0: not known. */
     struct sasl *sasl;                 /* NULL: it need not prove who it is. */
@@ -182,6 +184,7 @@ struct envelope {
     int32_t correlation_id; /* Of the request that brought it. */
     struct str user, host;  /* The client's. */
     struct str via;         /* See request_via(). */
+    struct user_groups groups;
 };
 
 struct request {
@@ -251,6 +254,8 @@ void conn_set_user(struct conn *conn, struct str name);
 /* Who has sent it, and from where, even if somebody else has passed it on. */
 struct str request_user(const struct request *request);
 struct str request_host(const struct request *request);
+/* The groups of that user. Re-authentication replaces them, so whatever waits needs a copy. */
+struct user_groups request_groups(const struct request *request);
 /* The principals that have sent it for that user without a proof of being nodes, with commas. Null: none. */
 struct str request_via(const struct request *request);
 void conn_set_software(struct conn *conn, struct str name, struct str version);
@@ -265,7 +270,8 @@ void conn_close_later(struct conn *conn, int64_t ms); /* Hears nothing any more,
  * From now on it is the request that stands in `inner`, which a client has sent to another node. Whoever
  * brought it gets the answer in an envelope, too. false: the header is broken.
  */
-bool request_unwrap(struct request *request, struct bytes inner, struct str user, struct str host);
+bool request_unwrap(struct request *request, struct bytes inner, struct str user, struct str host,
+                    struct user_groups groups);
 
 /* Encodes `response` for the request's API and version and sends it when its turn has come. */
 void request_reply(struct request *request, const void *response);

@@ -30,6 +30,7 @@ static void free_answer(struct http_conn *conn)
         buf_free(&conn->out[--conn->out_count]);
     buf_free(&conn->headers);
     buf_free(&conn->user);
+    user_groups_free(&conn->groups);
     conn->is_page = false;
     conn->out_first = 0;
     conn->out_sent = conn->body_size = 0;

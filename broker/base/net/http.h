@@ -20,6 +20,7 @@
 #include "common/http_request.h"
 #include "common/list.h"
 #include "common/timers.h"
+#include "common/user_groups.h"
 
 enum {
     HTTP_CONNS_MAX = 32,
@@ -59,6 +60,7 @@ struct http_conn {
     bool busy;                      /* A request is being answered... */
     struct http_request request;    /* ...this one. */
     struct buf user;                /* The principal that it runs as. Empty: ACLs do not apply. */
+    struct user_groups groups;      /* Owned. Those of that principal. */
     struct buf headers;             /* Further lines for the head of its response. */
     enum http_call call;            /* Set by the owner, until the response is complete. */
     bool is_page;                   /* They include Content-Security-Policy and Cache-Control. */

@@ -237,6 +237,7 @@ static void copy_identity(struct local_call *self, const struct request *client)
     to->acts_as = copy_text(self, from->acts_as);
     to->acts_from = copy_text(self, from->acts_from);
     to->acts_via = copy_text(self, from->acts_via);
+    to->groups = user_groups_copy(&self->texts, from->groups);
     to->software = copy_text(self, from->software);
     to->software_version = copy_text(self, from->software_version);
     to->status = sender_status_ref(from->status);

@@ -76,6 +76,7 @@ void roll_unref(struct conn *conn)
     mem_free(conn->acts_as);
     mem_free(conn->acts_from);
     mem_free(conn->acts_via);
+    user_groups_free(&conn->groups);
     mem_free(conn->software);
     mem_free(conn->software_version);
     mem_free(conn);

@@ -7,6 +7,7 @@
  *     oauth_settings.c   reads configs and JAAS options
  *     oauth_unverified.c decides what holds without an expected issuer or audience
  *     oauth_cache.c      keeps keys and tokens fresh
+ *     groups_claim.h     reads a token's groups
  *     strimzi.h          Strimzi's validator
  *     oauth_message.c, jwt.c, jwt_keys.c   the formats
  *

@@ -3,8 +3,10 @@
  *
  * An exchange is one step. It waits only if the token names a key that the cache lacks, or if a JWKS file is
  * due to be read again. The client gets Kafka's errors, which do not say why a token is invalid; the log
- * does. A token whose key is unknown is invalid only if the last fetch has ended and has succeeded.
+ * does. Only a valid token's client learns what is wrong with its groups.
+ * A token whose key is unknown is invalid only if the last fetch has ended and has succeeded.
  */
+#include "broker/base/sasl/groups_claim.h"
 #include "broker/base/sasl/jaas.h"
 #include "broker/base/sasl/jwt_keys.h"
 #include "broker/base/sasl/oauth.h"
@@ -13,6 +15,7 @@
 #include "broker/base/sasl/strimzi.h"
 #include "common/logger.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 
 #define HANDLER_CONFIG "sasl.server.callback.handler.class"
@@ -33,6 +36,7 @@ struct oauth_server {
     struct jwt_rules rules;
     struct oauth_cache *keys;         /* NULL: tokens are unsecured. */
     struct strimzi_settings *strimzi; /* NULL: the validator is one of Kafka's, and `rules` apply. */
+    struct strimzi_claim groups_claim;
     bool is_file;
     int64_t refresh_ms;
     const struct logger *logger;
@@ -45,6 +49,8 @@ struct exchange {
     struct oauth_waiter waiter;
     bool came_during_fetch; /* That fetch may have begun before the token's key existed. */
     char *token, *authorization_id;
+    struct user_group_list groups;
+    bool has_bad_groups;
 };
 
 /* NULL: no fetch has succeeded, or the keys are older than oauth.jwks.expiry.seconds. */
@@ -85,7 +91,10 @@ static void conclude(struct exchange *exchange, const struct jwt_identity *ident
     const char *wanted = exchange->authorization_id;
     struct sasl_step step = {.outcome = SASL_FAILED, .user = str_of(identity->principal), .reason = reason};
     struct buf message = {0};
-    if (!str_empty(reason)) {
+    if (exchange->has_bad_groups) {
+        buf_printf(&message, "Authentication failed: %.*s", STR_ARG(reason));
+        step.has_bad_groups = true;
+    } else if (!str_empty(reason)) {
         put_challenge(&message, &exchange->server->rules, identity);
         step.token = buf_text(&message);
     } else if (*wanted && strcmp(wanted, identity->principal) != 0) {
@@ -98,13 +107,25 @@ static void conclude(struct exchange *exchange, const struct jwt_identity *ident
     } else {
         step.outcome = SASL_DONE;
         step.expires_ms = identity->expires_ms;
+        step.groups = user_groups_of(&exchange->groups);
     }
     step.message = buf_text(&message);
     exchange->base.on_step(exchange->base.owner, &step);
     buf_free(&message);
 }
 
-static enum err validate(const struct exchange *exchange, struct jwt_identity *identity, struct buf *why)
+static enum err read_groups(struct exchange *exchange, const struct jwt *jwt, struct buf *why)
+{
+    json_t *claims = jwt_read_claims(jwt, why);
+    verify(claims); /* The validator has read them. */
+
+    enum err err = groups_claim_read(claims, &exchange->server->groups_claim, &exchange->groups, why);
+    json_decref(claims);
+    exchange->has_bad_groups = err == ERR_INVALID;
+    return exchange->has_bad_groups ? ERR_INVALID : OK;
+}
+
+static enum err validate(struct exchange *exchange, struct jwt_identity *identity, struct buf *why)
 {
     const struct oauth_server *server = exchange->server;
     int64_t now_ms = env_login_wall(exchange->env);
@@ -121,6 +142,8 @@ static enum err validate(const struct exchange *exchange, struct jwt_identity *i
     } else if (!(err = jwt_keys_verify(current_keys(server), &jwt, why))) {
         err = jwt_check_claims(&jwt, &server->rules, now_ms, identity, why);
     }
+    if (!err && server->provider.reads_groups)
+        err = read_groups(exchange, &jwt, why);
     jwt_free(&jwt);
     return err;
 }
@@ -397,6 +420,28 @@ static enum err open_unsecured(const struct sasl_provider_args *args, struct oau
     return OK;
 }
 
+/* Without both checks, a token that another tenant or application has asked for could name any group. */
+static enum err open_groups(const struct sasl_provider_args *args, struct oauth_server *server,
+                            struct buf *why)
+{
+    const char *text = oauth_setting(args, OAUTH_GROUPS_CLAIM, &server->arena);
+    const struct strimzi_rules *strimzi = server->strimzi ? &server->strimzi->rules : NULL;
+    bool checks_both =
+        strimzi ? strimzi->issuer && strimzi->audience : server->rules.issuer && server->rules.audiences;
+    if (!text)
+        return OK;
+
+    if (!checks_both) {
+        buf_printf(why, OAUTH_GROUPS_CLAIM " needs signed tokens with a known issuer and audience; set %s",
+                   strimzi ? "oauth.valid.issuer.uri, oauth.client.id and oauth.check.audience=true"
+                           : "sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience");
+        return ERR_INVALID;
+    }
+
+    server->provider.reads_groups = true;
+    return groups_claim_parse(OAUTH_GROUPS_CLAIM, text, &server->arena, &server->groups_claim, why);
+}
+
 static void close_server(struct sasl_provider *provider)
 {
     struct oauth_server *server = container_of(provider, struct oauth_server, provider);
@@ -426,6 +471,8 @@ enum err oauth_server_open(const struct sasl_provider_args *args, struct sasl_pr
         buf_printf(why, "%s; " OAUTH_VALIDATOR_ADVICE,
                    handler ? HANDLER_CONFIG " names a class that Cairn does not have for OAUTHBEARER"
                            : HANDLER_CONFIG " is not set, and Kafka's default lets any client log in");
+    if (!err)
+        err = open_groups(args, server, why);
     if (err) {
         close_server(&server->provider);
         return err;

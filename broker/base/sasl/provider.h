@@ -16,6 +16,7 @@
 
 #include "common/buf.h"
 #include "common/env.h"
+#include "common/user_groups.h"
 
 struct jaas;
 struct logger;
@@ -42,6 +43,9 @@ struct sasl_step {
     int64_t expires_ms; /* Server, SASL_DONE: when the credential expires, since 1970; 0: never. */
     struct str message; /* Server, SASL_FAILED: the error message for the client. */
     struct str reason;  /* SASL_FAILED, SASL_UNAVAILABLE: why, for the log. It holds no secret. */
+
+    struct user_groups groups; /* Server, SASL_DONE: those of the user. */
+    bool has_bad_groups;       /* Server, SASL_FAILED: the credential is valid but for its groups. */
 };
 
 struct sasl_exchange {
@@ -67,7 +71,8 @@ struct sasl_provider {
     bool (*check_health)(const struct sasl_provider *provider, struct buf *problem);
     /* Of a server: does it have a key to check logins with? It may read a keytab. */
     bool (*has_keys)(const struct sasl_provider *provider);
-    const char *user; /* Of a client: as whom it logs in, for messages. */
+    const char *user;  /* Of a client: as whom it logs in, for messages. */
+    bool reads_groups; /* Of a server: its logins can have groups. */
 };
 
 /* What a provider is opened with. It may keep `env`, `timers` and `logger`; it copies the rest. */

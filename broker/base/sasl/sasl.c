@@ -179,6 +179,7 @@ void sasl_free(struct sasl *sasl)
         return;
     end_talk(sasl);
     buf_free(&sasl->user);
+    user_groups_free(&sasl->groups);
     mem_free(sasl->refusal);
     mem_free(sasl);
 }

@@ -12,6 +12,7 @@
 #include "broker/base/sasl/guesses.h"
 #include "broker/base/sasl/scram.h"
 #include "common/map.h"
+#include "common/user_groups.h"
 
 struct request;
 struct sasl_exchange;
@@ -105,6 +106,7 @@ struct sasl {
     struct request *waiting;        /* For a step of the exchange. */
     char *refusal;                  /* The error message that follows an error challenge. */
     struct buf user;                /* Whom he claims to be. */
+    struct user_groups groups;      /* Owned. A provider has named them, and the login has yet to end. */
     bool by_token;                  /* He proves it by a delegation token. */
     int64_t session_ms;             /* How long this proof holds; 0: as long as the connection. */
     int64_t begun_ms;               /* When he said whom he claims to be. A token's time runs from then. */

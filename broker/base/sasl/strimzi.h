@@ -24,7 +24,7 @@
 
 enum { STRIMZI_PATH_DEPTH_MAX = 16 };
 
-/* Where a token has a user's name. */
+/* Where a token has a user's name, or its groups. */
 struct strimzi_claim {
     struct strimzi_step {
         const char *name; /* NULL: the step is the element `index` of an array. */
@@ -71,6 +71,8 @@ NODISCARD enum err strimzi_settings_read(const struct sasl_provider_args *args, 
 
 /* Reads a claim's name, or a JSONPath of names and indexes. false: it is a path with anything else. */
 bool strimzi_claim_parse(const char *text, bool is_path, struct arena *arena, struct strimzi_claim *claim);
+/* NULL: the claims have nothing there. */
+const struct json_t *strimzi_claim_find(const struct json_t *claims, const struct strimzi_claim *claim);
 /* `now_ms` is since 1970. */
 NODISCARD enum err strimzi_claims_check(const struct jwt *jwt, const struct strimzi_rules *rules,
                                         int64_t now_ms, struct jwt_identity *identity, struct buf *why);

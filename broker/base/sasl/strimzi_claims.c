@@ -70,6 +70,14 @@ bool strimzi_claim_parse(const char *text, bool is_path, struct arena *arena, st
     return at && !*at && claim->step_count > 0;
 }
 
+const json_t *strimzi_claim_find(const json_t *claims, const struct strimzi_claim *claim)
+{
+    const json_t *value = claims;
+    for (const struct strimzi_step *step = claim->steps; step < claim->steps + claim->step_count; step++)
+        value = step->name ? json_object_get(value, step->name) : json_array_get(value, (size_t)step->index);
+    return value;
+}
+
 /* ---- the user ---- */
 
 static enum err reject(struct buf *why, const char *problem)
@@ -94,9 +102,7 @@ static struct str text_of(const json_t *value, char number[NUMBER_TEXT])
 static enum err read_name(const json_t *claims, const struct strimzi_claim *claim,
                           struct jwt_identity *identity, struct buf *why)
 {
-    const json_t *value = claims;
-    for (const struct strimzi_step *step = claim->steps; step < claim->steps + claim->step_count; step++)
-        value = step->name ? json_object_get(value, step->name) : json_array_get(value, (size_t)step->index);
+    const json_t *value = strimzi_claim_find(claims, claim);
 
     /* Strimzi makes all tokens with a null into the one user "null". The fallback would be another user. */
     if (json_is_real(value) || (json_is_null(value) && !claim->is_path))

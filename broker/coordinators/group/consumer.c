@@ -131,6 +131,7 @@ void consumer_forget(struct consumer_member *member)
     mem_free(member->client_id);
     mem_free(member->client_host);
     mem_free(member->user);
+    user_groups_free(&member->user_groups);
     mem_free(member);
 }
 
@@ -240,7 +241,7 @@ static bool sees(const struct consumer_member *member, const struct topic *topic
         return true;
     const char *host = member->client_host ? member->client_host : "";
     const struct acl_who who = {rules, &coordinators->settings->image->acls, str_of(member->user),
-                                str_of(*host == '/' ? host + 1 : host)};
+                                str_of(*host == '/' ? host + 1 : host), member->user_groups};
     if (member->user)
         return acl_may(&who, ACL_DESCRIBE, ACL_TOPIC, str_of(topic->name));
     for (int32_t i = 0; i < topic->partition_count; i++) {

@@ -30,9 +30,10 @@ enum { EPOCH_JOIN = 0, EPOCH_LEAVE = -1, EPOCH_LEAVE_STATIC = -2 };
 struct consumer_member {
     struct group *group;
     char *id, *instance_id, *rack, *client_id, *client_host;
-    char *user;      /* Who it is; NULL: it has not been heard since this coordinator took over. */
-    char *assignor;  /* That it would like; NULL: any. */
-    name_list names; /* Subscribed. */
+    char *user; /* Who it is; NULL: it has not been heard since this coordinator took over. */
+    struct user_groups user_groups; /* Owned. Those of `user`. */
+    char *assignor;                 /* That it would like; NULL: any. */
+    name_list names;                /* Subscribed. */
     char *regex;
     struct match *match; /* Of `regex`. */
     topic_list topics;   /* What names and pattern come to at the moment... */

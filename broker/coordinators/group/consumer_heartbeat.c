@@ -96,8 +96,11 @@ static bool update(struct consumer_member *member, const struct request *request
     told |= set_text(&member->client_host, (struct str){(char *)host.data, (int32_t)host.size});
     buf_free(&host);
     struct str user = request_user(request);
-    bool known = member->user && str_is(user, member->user);
+    bool known = member->user && str_is(user, member->user) &&
+                 user_groups_eq(member->user_groups, request_groups(request));
     set_text(&member->user, user);
+    if (!known)
+        user_groups_set(&member->user_groups, request_groups(request));
     if (body->rebalance_timeout_ms >= 0 && member->rebalance_ms != body->rebalance_timeout_ms) {
         member->rebalance_ms = body->rebalance_timeout_ms;
         told = true;

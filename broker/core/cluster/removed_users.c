@@ -25,7 +25,7 @@ bool conn_is_of_node(const struct cluster_view *view, const struct conn *conn, s
     if (!is_node_listener || conn->acts_as || !(conn->preferred || conn->sender.id))
         return false;
 
-    const struct acl_who who = {&view->acl_rules, &view->image->acls, user, conn_host(conn)};
+    const struct acl_who who = {&view->acl_rules, &view->image->acls, user, conn_host(conn), conn->groups};
     return conn->preferred || !view->acl_rules.known ||
            acl_may(&who, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }

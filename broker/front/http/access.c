@@ -186,7 +186,8 @@ bool access_may_describe(const struct http_conn *conn, enum acl_resource resourc
     const struct acl_who who = {&view->acl_rules,
                                 &view->image->acls,
                                 {(const char *)conn->user.data, (int32_t)conn->user.size},
-                                str_of(conn->peer)};
+                                str_of(conn->peer),
+                                conn->groups};
     return !access_is_filtered(conn) || acl_may(&who, ACL_DESCRIBE, resource, name);
 }
 

@@ -202,6 +202,7 @@ static void on_login(struct http_conn *conn, enum login_result result, const str
         return;
     }
     buf_put(&conn->user, session->user, (size_t)session->user_size);
+    user_groups_set(&conn->groups, session_groups(session));
     answer(conn, session);
 }
 

@@ -1,6 +1,7 @@
 /* login.c - see login.h. */
 #include "broker/front/http/login.h"
 
+#include "broker/base/metadata/levels.h"
 #include "broker/base/net/conn.h"
 #include "broker/base/sasl/jwt.h"
 #include "broker/base/sasl/oauth_message.h"
@@ -51,7 +52,9 @@ struct http_login {
     /* An OAuth token. */
     struct buf token;
     int listener;
-    bool lacks_keys; /* A provider could not check it. */
+    bool without_groups; /* The listeners that read groups have been asked, and the others follow. */
+    bool lacks_keys;     /* A provider could not check it. */
+    bool has_bad_groups;
     struct sasl_exchange *exchange;
 };
 
@@ -346,6 +349,7 @@ static void on_step(void *owner, const struct sasl_step *step)
     struct http_login *login = owner;
     struct session *session = &login->session;
     login->lacks_keys |= step->outcome == SASL_UNAVAILABLE;
+    login->has_bad_groups = step->has_bad_groups;
     if (!session_init(session, login->admin, SESSION_OAUTH, step->user) || step->outcome != SASL_DONE ||
         !access_listener_for(login->conn, login->listener, SASL_OAUTHBEARER)) {
         login->listener++;
@@ -353,6 +357,7 @@ static void on_step(void *owner, const struct sasl_step *step)
         return;
     }
     session->source = access_source(login->admin, login->listener, SASL_OAUTHBEARER);
+    user_group_list_set(&session->groups, step->groups);
     if (step->expires_ms && step->expires_ms < session->expires_ms)
         session->expires_ms = step->expires_ms;
     /* A token within the clock skew passes the provider, but gives a session that has ended. */
@@ -361,22 +366,36 @@ static void on_step(void *owner, const struct sasl_step *step)
         return;
     }
     close_exchange(login);
-    fail(login, sasl_names[SASL_OAUTHBEARER], "the token has expired");
+    fail(login, sasl_names[SASL_OAUTHBEARER],
+         session_keeps_groups(session, login->admin) ? "the token has expired" : USER_GROUPS_NEED);
+}
+
+/* Those that read groups come first, and the others are not asked while the token may have groups. */
+static const struct sasl_door *next_listener(struct http_login *login)
+{
+    for (; !login->has_bad_groups; login->listener = 0, login->without_groups = true) {
+        for (; login->listener < login->admin->view->listeners.count; login->listener++) {
+            const struct sasl_door *door =
+                access_listener_for(login->conn, login->listener, SASL_OAUTHBEARER);
+            if (door && door->providers[SASL_OAUTHBEARER]->reads_groups != login->without_groups)
+                return door;
+        }
+        if (login->without_groups || login->lacks_keys)
+            break;
+    }
+    return NULL;
 }
 
 /* Of the next listener that has one. `reason`: why the one before has rejected the token. */
 static void ask_provider(struct http_login *login, struct str reason)
 {
     const struct admin *admin = login->admin;
-    const struct sasl_door *door = NULL;
+    const struct sasl_door *door = next_listener(login);
     struct str token = {(const char *)login->token.data, (int32_t)login->token.size};
     struct buf message = {0};
     char why[256];
     text_join(why, sizeof why, str_empty(reason) ? STR("the token is not valid") : reason, "");
     close_exchange(login);
-    while (login->listener < admin->view->listeners.count &&
-           !(door = access_listener_for(login->conn, login->listener, SASL_OAUTHBEARER)))
-        login->listener++;
     if (!door && login->lacks_keys) {
         finish(login, LOGIN_UNAVAILABLE);
         return;

@@ -124,7 +124,7 @@ static struct rest_link *find_link(struct rest_call *call, int32_t broker)
         return NULL;
     struct rest_link *link = map_get_int(&call->links, broker);
     if (!link) {
-        link = rest_link_take(&call->rest->links, broker, call->user, call->host);
+        link = rest_link_take(&call->rest->links, broker, call->user, call->host, call->groups);
         map_put_int(&call->links, broker, link);
     }
     int64_t throttle_ms = link->throttle_end_ms - env_now(link->peer.env);
@@ -266,6 +266,7 @@ void rest_dispatch(struct rest *rest, struct rest_client *client, const struct r
                                .answers.limit = REST_MEMORY_MAX,
                                .timer.fire = on_timer};
     call->user = arena_str(&call->arena, request->user);
+    call->groups = user_groups_copy(&call->arena, request->groups);
     call->host = arena_str(&call->arena, request->host);
     call->query = arena_str(&call->arena, request->query);
     client->call = call;

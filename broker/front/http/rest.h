@@ -52,6 +52,7 @@ struct rest_request {       /* Borrowed for rest_dispatch(). */
     struct str path, query; /* As they were sent; the latter without its question mark. */
     struct str body;        /* JSON, or empty. Borrowed until the call ends. */
     struct str user, host;  /* The principal's name without its type, and the client's address. */
+    struct user_groups groups;
 };
 
 /* Where a response goes. After reply() or end(), the client is not used again. */
@@ -100,6 +101,7 @@ struct rest_call {
     struct admin *admin;
     struct arena arena; /* Holds all of the texts here. */
     struct str user, host, query;
+    struct user_groups groups;          /* Those of `user`. */
     struct str params[REST_PARAMS_MAX]; /* Of the path, decoded; fit for a Kafka request. */
     struct json_t *body;                /* An object. NULL: the request has no body. */
     struct json_out out;                /* For rest_reply(). */

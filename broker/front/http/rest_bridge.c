@@ -100,5 +100,6 @@ void rest_bridge_dispatch(struct http_conn *conn, const struct session *session)
                                          .query = request->query,
                                          .body = request->body,
                                          .user = {(const char *)conn->user.data, (int32_t)conn->user.size},
-                                         .host = str_of(conn->peer)});
+                                         .host = str_of(conn->peer),
+                                         .groups = conn->groups});
 }

@@ -9,6 +9,7 @@ static void destroy(struct rest_link *link)
     peer_free(&link->peer);
     mem_free(link->act_as->user);
     mem_free(link->act_as->host);
+    user_groups_free(&link->act_as->groups);
     mem_free(link->act_as);
     mem_free(link);
 }
@@ -49,11 +50,13 @@ void rest_links_free(struct rest_links *links)
         destroy(take_idle(links, links->idle.next));
 }
 
-struct rest_link *rest_link_take(struct rest_links *links, int32_t broker, struct str user, struct str host)
+struct rest_link *rest_link_take(struct rest_links *links, int32_t broker, struct str user, struct str host,
+                                 struct user_groups groups)
 {
     list_each(&links->idle, node) {
         const struct rest_link *idle = container_of(node, struct rest_link, link);
-        if (idle->broker != broker || !str_is(user, idle->act_as->user) || !str_is(host, idle->act_as->host))
+        if (idle->broker != broker || !str_is(user, idle->act_as->user) ||
+            !str_is(host, idle->act_as->host) || !user_groups_eq(groups, idle->act_as->groups))
             continue;
         int64_t now = env_now(idle->peer.env);
         if (idle->throttle_end_ms <= now || now - idle->throttled_ms < REST_TIMEOUT_MS)
@@ -68,6 +71,7 @@ struct rest_link *rest_link_take(struct rest_links *links, int32_t broker, struc
                                     .host = mem_copy_str(host),
                                     .key = &links->peers->runtime->key,
                                     .broker = broker};
+    user_groups_set(&link->act_as->groups, groups);
     node_peer_init(links->peers, &link->peer, REMOTE_BROKER, "cairn-http");
     link->peer.sender.id = 0; /* Its requests are a client's, and wait for each other as those do. */
     link->peer.frame_max = REST_MEMORY_MAX;

@@ -6,7 +6,7 @@
  * succeeded, also after a reconnect (peer.act_as).
  *
  * One call uses a link at a time, so a search holds up nobody else, and closing the link cancels it. A link
- * without requests in flight is kept for the next call of the same principal and address.
+ * without requests in flight is kept for the next call of the same principal, groups and address.
  *
  * A link that a quota throttles is kept too, so that the quota holds. After REST_TIMEOUT_MS it is replaced,
  * as a Kafka client would reconnect.
@@ -38,7 +38,8 @@ struct rest_links {
 
 void rest_links_init(struct rest_links *links, struct peers *peers);
 void rest_links_free(struct rest_links *links);
-struct rest_link *rest_link_take(struct rest_links *links, int32_t broker, struct str user, struct str host);
+struct rest_link *rest_link_take(struct rest_links *links, int32_t broker, struct str user, struct str host,
+                                 struct user_groups groups);
 /* Not from a callback of its peer. Requests in flight fail with ERR_CLOSED. */
 void rest_link_return(struct rest_links *links, struct rest_link *link);
 

@@ -144,7 +144,7 @@ bool rest_may(const struct rest_call *call, enum acl_operation operation, enum a
               struct str name, bool quiet)
 {
     const struct cluster_view *view = call->admin->view;
-    const struct acl_who who = {&view->acl_rules, &view->image->acls, call->user, call->host};
+    const struct acl_who who = {&view->acl_rules, &view->image->acls, call->user, call->host, call->groups};
     if (!view->acl_rules.on || acl_may(&who, operation, resource, name))
         return true;
     if (!quiet)

@@ -1,16 +1,19 @@
 /* session.c - see session.h. */
 #include "broker/front/http/session.h"
 
+#include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/signers.h"
 #include "broker/front/http/access.h"
+#include "common/cursor.h"
 
 #define PREFIX "cairn2."
 #define OLD_PREFIX "cairn1." /* The metadata is enough to forge such a token. */
 
 enum {
     PREFIX_SIZE = sizeof PREFIX - 1,
-    SOURCE_POS = 9,
-    FIXED_SIZE = SOURCE_POS + 6,
+    HAS_GROUPS = 0x80, /* A bit of the kind. */
+    FIXED_SIZE = 17,
+    CLAIMS_SIZE_MAX = FIXED_SIZE + USER_GROUPS_MAX * USER_GROUP_SIZE + SESSION_USER_MAX,
     MAC_SIZE = 32,
     SIGNATURE_SIZE = MAC_SIZE + NODE_PROOF_SIZE
 };
@@ -72,9 +75,17 @@ static int stamp_count(const struct session *session, const struct admin *admin)
     return session->kind == SESSION_PLAIN ? admin->view->listeners.count : 1;
 }
 
+bool session_keeps_groups(const struct session *session, const struct admin *admin)
+{
+    return session->groups.count == 0 || image_carries_groups(admin->view->image);
+}
+
 bool session_is_current(const struct session *session, const struct admin *admin)
 {
     uint8_t stamp[SESSION_STAMP_SIZE];
+    if (!session_keeps_groups(session, admin))
+        return false;
+
     for (int i = 0; i < stamp_count(session, admin); i++)
         if (find_stamp(session, admin, i, stamp) && secret_eq(stamp, session->stamp, sizeof stamp))
             return env_login_wall(admin->runtime->env) < session->expires_ms;
@@ -95,11 +106,17 @@ bool session_can_sign(const struct admin *admin)
 
 static void put_claims(const struct session *session, struct buf *out)
 {
-    buf_put_u8(out, (uint8_t)session->kind);
+    struct bytes groups = user_groups_bytes(session_groups(session));
+
+    buf_put_u8(out, (uint8_t)(groups.size > 0 ? session->kind | HAS_GROUPS : session->kind));
     buf_put_u64(out, (uint64_t)session->expires_ms);
     buf_put_u32(out, session->source.listener);
     buf_put_u8(out, session->source.mechanism);
     buf_put_u8(out, session->source.needs_certificate);
+    if (groups.size > 0) {
+        buf_put_u16(out, (uint16_t)session->groups.count);
+        buf_put(out, groups.data, (size_t)groups.size);
+    }
     buf_put(out, session->user, (size_t)session->user_size);
 }
 
@@ -177,9 +194,32 @@ void session_put_token(const struct session *session, const struct admin *admin,
     buf_free(&claims);
 }
 
+/* The reverse of put_claims(). */
+static bool read_claims(struct session *session, const struct admin *admin, struct cursor in)
+{
+    uint8_t first = cursor_u8(&in), kind = first & (HAS_GROUPS - 1);
+    int64_t expires_ms = (int64_t)cursor_u64(&in);
+    uint32_t listener = cursor_u32(&in);
+    uint8_t mechanism = cursor_u8(&in), needs_certificate = cursor_u8(&in);
+    int32_t groups_size = first & HAS_GROUPS ? cursor_u16(&in) * USER_GROUP_SIZE : 0;
+    struct bytes digests = {cursor_take(&in, (size_t)groups_size), groups_size};
+    struct user_groups groups;
+
+    bool is_well_formed = !in.bad && kind >= SESSION_SCRAM && kind <= SESSION_CERTIFICATE &&
+                          needs_certificate <= 1 && (first == kind) == (groups_size == 0);
+    if (!is_well_formed || !user_groups_read(digests, &groups) ||
+        !session_init(session, admin, kind, (struct str){(const char *)in.at, (int32_t)(in.end - in.at)}))
+        return false;
+
+    session->expires_ms = expires_ms;
+    session->source = (struct login_source){listener, mechanism, needs_certificate};
+    user_group_list_set(&session->groups, groups);
+    return true;
+}
+
 bool session_read_token(struct session *session, const struct admin *admin, struct str token)
 {
-    uint8_t claims[FIXED_SIZE + SESSION_USER_MAX], given[SIGNATURE_SIZE], mac[DIGEST_MAX];
+    uint8_t claims[CLAIMS_SIZE_MAX], given[SIGNATURE_SIZE], mac[DIGEST_MAX];
     size_t claims_size, given_size;
     verify(session_is_token(token));
     const char *begin = token.data + PREFIX_SIZE, *end = token.data + token.size;
@@ -188,14 +228,8 @@ bool session_read_token(struct session *session, const struct admin *admin, stru
     if (!dot || memcmp(token.data, PREFIX, PREFIX_SIZE) != 0 ||
         !base64_read((struct str){begin, (int32_t)(dot - begin)}, claims, sizeof claims, &claims_size) ||
         !base64_read((struct str){dot + 1, (int32_t)(end - dot) - 1}, given, sizeof given, &given_size) ||
-        given_size != sizeof given || claims_size <= FIXED_SIZE || claims[0] < SESSION_SCRAM ||
-        claims[0] > SESSION_CERTIFICATE || claims[SOURCE_POS + 5] > 1 ||
-        !session_init(session, admin, claims[0],
-                      (struct str){(const char *)claims + FIXED_SIZE, (int32_t)claims_size - FIXED_SIZE}))
+        given_size != sizeof given || !read_claims(session, admin, cursor_of(claims, claims_size)))
         return false;
-    session->expires_ms = (int64_t)get_be64(claims + 1);
-    session->source =
-        (struct login_source){get_be32(claims + SOURCE_POS), claims[SOURCE_POS + 4], claims[SOURCE_POS + 5]};
 
     /* The proof comes first, or timing would tell a reader of the metadata that it has guessed a password. */
     if (!is_signed_by_node(session, admin, given))

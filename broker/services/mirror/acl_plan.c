@@ -167,8 +167,7 @@ static bool changes_promoted(struct planner *self, const struct acl *acl)
 /* Hosts are not compared, since subnets can overlap. A DENY too many is one that the source has as well. */
 static bool may_limit(const struct acl *deny, const struct acl *allow)
 {
-    bool same_user = str_eq(deny->principal, allow->principal) || str_is(deny->principal, "User:*") ||
-                     str_is(allow->principal, "User:*");
+    bool same_user = acl_principals_overlap(deny->principal, allow->principal);
     bool implied = deny->operation == ACL_DESCRIBE || deny->operation == ACL_DESCRIBE_CONFIGS;
 
     return same_user && (implied || deny->operation == allow->operation || deny->operation == ACL_ALL ||

@@ -10,6 +10,7 @@
  */
 #include "broker/services/mirror/sync.h"
 
+#include "broker/base/metadata/client_auth.h"
 #include "broker/base/metadata/deleted_topics.h"
 #include "broker/services/mirror/acl_plan.h"
 #include "protocol/kafka_error.h"
@@ -77,6 +78,20 @@ static bool takes_write_deny(struct sync_task *task, const struct acl *acl)
     return false;
 }
 
+static void review_denied_principal(struct sync_task *task, struct str principal)
+{
+    struct str name = principal;
+    bool is_group = acl_principal_is_group(principal);
+    if (str_take_prefix(&name, "User:") || (is_group && client_auth_reads_groups(sync_image(task))))
+        return;
+
+    sync_problem(
+        task,
+        "the source's DENY ACLs for %.*s have no effect here; %sreplace them at the source with ACLs "
+        "for its members",
+        STR_ARG(principal), is_group ? "set sasl.oauthbearer.groups.claim.name, or " : "");
+}
+
 static void list_acls(struct sync_task *task, const struct describe_acls_response_resource *resource,
                       acl_list *acls)
 {
@@ -100,13 +115,8 @@ static void list_acls(struct sync_task *task, const struct describe_acls_respons
             continue;
         }
 
-        bool of_user = acl.principal.size >= 5 && memcmp(acl.principal.data, "User:", 5) == 0;
-        if (acl.permission == ACL_DENY && !of_user)
-            sync_problem(
-                task,
-                "the source's DENY ACLs for %.*s have no effect here, where every principal is a User; "
-                "replace them at the source with ACLs for its members",
-                STR_ARG(acl.principal));
+        if (acl.permission == ACL_DENY)
+            review_denied_principal(task, acl.principal);
         if (!denies_all_writes(&acl) || takes_write_deny(task, &acl))
             vec_push(acls, acl);
     }

@@ -13,7 +13,8 @@
 
 static struct str principal_of(const char *user, struct arena *arena)
 {
-    return strncmp(user, "User:", 5) == 0 ? str_of(user) : arena_printf(arena, "User:%s", user);
+    bool has_type = strncmp(user, "User:", 5) == 0 || strncmp(user, "Group:", 6) == 0;
+    return has_type ? str_of(user) : arena_printf(arena, "User:%s", user);
 }
 
 struct wanted {

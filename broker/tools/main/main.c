@@ -148,7 +148,7 @@ const struct command commands[] = {
      "List ACLs; for a topic, group or transactional id, all ACLs that match it"},
     {"acl add", cli_acl_add, "USER OPERATION... " OF_WHAT " [--host ADDRESS]... [--deny]",
      "Allow or --deny operations (read, write, create, delete, alter, describe, ..., all) for a user,\n"
-     "      or for all users with '*'; --prefix matches every resource whose name starts with NAME"},
+     "      Group:NAME, or all users with '*'; --prefix matches every resource whose name starts with NAME"},
     {"acl remove", cli_acl_remove, "USER [OPERATION...] " OF_WHAT " [--host ADDRESS]... [--deny]",
      "Delete and print the ACLs that match the arguments of `acl add`; an omitted argument matches any "
      "value"},

@@ -98,6 +98,16 @@ def test_promoted_topics_and_groups_keep_their_acls(clusters):
     assert acls(target) == expected
 
 
+def test_the_deny_of_a_group_follows_each_allow_and_needs_a_claim(clusters):
+    source, target = clusters(1, **SECURED), clusters(1, **SECURED)
+    source.create("pay.in")
+    reader = acl(TOPIC, "pay.", "ann", pattern=PREFIXED)
+    add_acls(source, reader, (TOPIC, PREFIXED, "p", "Group:guests", ALL, DENY))
+    mirror(target, source, r"pay\..*")
+    wait_for(lambda: {reader, (TOPIC, PREFIXED, "pay.", "Group:guests", ALL, DENY)} <= acls(target), "both ACLs")
+    problem(target, "Group:guests have no effect", "set sasl.oauthbearer.groups.claim.name")
+
+
 def test_a_read_only_topic_stays_so_and_one_that_is_stopped_for_the_move_does_not(clusters):
     source, target = clusters(1, **SECURED), clusters(1, **SECURED)
     for topic in "archive", "by-hand", "by-option":

@@ -29,16 +29,17 @@ static bool one_in(struct world *world, uint64_t count)
     return prng_below(&world->prng, count) == 0;
 }
 
-/* A bit for each user and operation. */
+/* A bit for each user and operation. Ann and Eve are in a group. */
 static int rights(const struct acls *acls, bool open, enum acl_resource resource, int name)
 {
     static const char *const users[] = {"ann", "bob", "eve"};
     static const enum acl_operation operations[] = {ACL_READ, ACL_DELETE, ACL_DESCRIBE};
     const struct acl_rules rules = {.on = true, .known = true, .open = open};
+    const struct user_group ops = user_group_of(STR("ops"));
     int bits = 0;
 
     for (int i = 0; i < 9; i++) {
-        struct acl_who who = {&rules, acls, str_of(users[i / 3]), STR("10.0.0.1")};
+        struct acl_who who = {&rules, acls, str_of(users[i / 3]), STR("10.0.0.1"), {&ops, i / 3 != 1}};
         bits |= acl_may(&who, operations[i % 3], resource, str_of(names[name])) << i;
     }
     return bits;
@@ -58,7 +59,7 @@ static void alter(struct world *world)
 
 static void add_at_source(struct world *world)
 {
-    static const char *const principals[] = {"User:ann", "User:bob", "User:*"};
+    static const char *const principals[] = {"User:ann", "User:bob", "User:*", "Group:ops"};
     static const char *const hosts[] = {"*", "*", "10.0.0.0/8", "10.0.0.2"};
     static const int8_t operations[] = {ACL_ALL, ACL_READ, ACL_DELETE, ACL_DESCRIBE};
     struct acl acl = {.pattern = ACL_LITERAL, .name = STR("*")};

@@ -4,14 +4,14 @@
 
 #include <criterion/criterion.h>
 
-enum { SEEDS = 20000, ACLS_MAX = 5, CLIENTS = 6 };
+enum { SEEDS = 20000, ACLS_MAX = 5, CLIENTS = 12 };
 
 #define PICK(prng, array) (array)[prng_below(prng, countof(array))]
 
 static void draw_acls(struct prng *prng, struct acls *acls)
 {
     static const char *const names[] = {"*", "a", "ab", "b"};
-    static const char *const principals[] = {"User:ann", "User:eve", "User:*"};
+    static const char *const principals[] = {"User:ann", "User:eve", "User:*", "Group:ops"};
     static const char *const hosts[] = {"*", "*", "10.0.0.1", "10.0.0.0/24"};
     static const int8_t operations[] = {ACL_ALL, ACL_READ, ACL_WRITE, ACL_DESCRIBE};
 
@@ -33,10 +33,12 @@ static int allowed(const struct acls *acls, bool is_open, enum acl_operation ope
 {
     static const char *const users[] = {"ann", "bob", "eve"};
     const struct acl_rules rules = {.on = true, .known = true, .open = is_open};
+    const struct user_group ops = user_group_of(STR("ops"));
     int bits = 0;
 
     for (int i = 0; i < CLIENTS; i++) {
-        struct acl_who who = {&rules, acls, str_of(users[i / 2]), str_of(i % 2 ? "10.0.0.1" : "10.0.0.2")};
+        struct acl_who who = {
+            &rules, acls, str_of(users[i / 4]), str_of(i % 2 ? "10.0.0.1" : "10.0.0.2"), {&ops, i / 2 % 2}};
         bits |= acl_may(&who, operation, ACL_TOPIC, topic) << i;
     }
     return bits;

@@ -10,7 +10,9 @@ enum { SEEDS = 400, STEPS = 150, MANY = 2000 };
 #define PICK(prng, array) (array)[prng_below(prng, countof(array))]
 
 static const char *const names[] = {"*", "h", "a", "ab", "abc", "b", "hardcode"};
-static const char *const principals[] = {"User:ann", "User:eve", "User:*", "Group:ann", "User:", "User:a:b"};
+static const char *const principals[] = {
+    "User:ann", "User:eve", "User:*", "Group:ann", "User:", "User:a:b", "Group:ops", "Group:*", "Group:"};
+static const char *const groups[] = {"ann", "ops", "*", "", "eve", "Ops"};
 static const char *const users[] = {"ann", "eve", "*", "", "a:b", "nobody"};
 static const char *const hosts[] = {"*",   "*", "10.0.0.1", "10.0.0.2", "10.0.0.0/24", "0:0:0:0:0:0:0:1",
                                     "none"};
@@ -27,6 +29,7 @@ struct world {
 
 struct question {
     struct acl_who who;
+    uint64_t group_bits; /* By position in `groups`. */
     enum acl_operation operation;
     enum acl_resource resource;
 };
@@ -34,6 +37,19 @@ struct question {
 struct outcome {
     bool found, allowed, denied;
 };
+
+static bool is_named(const struct acl *acl, const struct question *question)
+{
+    struct str name = acl->principal;
+    if (str_take_prefix(&name, "User:"))
+        return name.size > 0 && (str_is(name, "*") || str_eq(name, question->who.user));
+
+    bool is_member = false;
+    (void)str_take_prefix(&name, "Group:");
+    for (size_t i = 0; i < countof(groups); i++)
+        is_member |= (question->group_bits >> i & 1) && str_is(name, groups[i]);
+    return is_member && name.size > 0 && !str_is(name, "*");
+}
 
 static struct outcome scan(const struct world *world, const struct question *question, struct str name,
                            bool is_whole)
@@ -48,7 +64,8 @@ static struct outcome scan(const struct world *world, const struct question *que
         if (!applies || acl->resource != (int)question->resource)
             continue;
 
-        bool counts = acl_covers(acl, question->operation) && acl_is_about(acl, &question->who);
+        bool counts = acl_covers(acl, question->operation) && is_named(acl, question) &&
+                      acl_host_fits(acl->host, question->who.host);
         outcome.found = true;
         outcome.allowed |= counts && acl->permission == ACL_ALLOW;
         outcome.denied |= counts && acl->permission == ACL_DENY;
@@ -120,6 +137,13 @@ static void check_decisions(const struct world *world, struct prng *prng, int se
     question.operation = (enum acl_operation)PICK(prng, operations);
     question.resource = (enum acl_resource)PICK(prng, resources);
     struct str name = str_of(PICK(prng, names));
+
+    struct user_group_list list = {0};
+    question.group_bits = prng_below(prng, 3) ? prng_below(prng, 1 << countof(groups)) : 0;
+    for (size_t i = 0; i < countof(groups); i++)
+        if (question.group_bits >> i & 1)
+            cr_assert(user_group_list_add(&list, str_of(groups[i])));
+    question.who.groups = user_groups_of(&list);
 
     bool may = acl_may(&question.who, question.operation, question.resource, name);
     bool somewhere = acl_may_somewhere(&question.who, question.operation, question.resource);
@@ -208,7 +232,7 @@ Test(acl_index, an_allow_on_the_wildcard_counts_on_a_topic_that_only_others_have
 {
     struct acls acls = {0};
     struct acl_rules rules = {.on = true, .known = true};
-    struct acl_who ann = {&rules, &acls, STR("ann"), STR("10.0.0.1")};
+    struct acl_who ann = {&rules, &acls, STR("ann"), STR("10.0.0.1"), {0}};
     add(&acls, ACL_LITERAL, "*", "User:ann", ACL_ALLOW);
     add(&acls, ACL_PREFIXED, "*", "User:ann", ACL_DENY);
     add(&acls, ACL_PREFIXED, "h", "User:ann", ACL_DENY);

@@ -37,7 +37,7 @@ static void end(void)
 
 static struct acl_who who(const char *user, const char *host)
 {
-    return (struct acl_who){&rules, &acls, str_of(user), str_of(host)};
+    return (struct acl_who){&rules, &acls, str_of(user), str_of(host), {0}};
 }
 
 static bool may(const char *user, enum acl_operation operation, const char *topic)

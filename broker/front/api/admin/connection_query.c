@@ -17,7 +17,8 @@ struct owned_row {
 
 static bool may_see(const struct connection_query *query, enum acl_resource resource, struct str name)
 {
-    const struct acl_who who = {&query->view->acl_rules, &query->view->image->acls, query->user, query->host};
+    const struct acl_who who = {&query->view->acl_rules, &query->view->image->acls, query->user, query->host,
+                                query->user_groups};
     return name.size > 0 && acl_may(&who, ACL_DESCRIBE, resource, name);
 }
 
@@ -48,6 +49,7 @@ const char *connection_query_init(struct connection_query *query, const struct r
         arena_printf(arena, "%d-%08x-", runtime->id, get_be32((const uint8_t *)&runtime->incarnation));
     query->wall_offset_ms = env_wall(runtime->env) - env_now(runtime->env);
     query->user = arena_str(arena, request_user(request));
+    query->user_groups = user_groups_copy(arena, request_groups(request));
     query->host = arena_str(arena, request_host(request));
     query->client_id = arena_str(arena, request->conn->activity.client_id);
     query->conn_number = request->conn->number;

@@ -25,6 +25,7 @@ struct connection_query {
 
     /* The caller. */
     struct str user, host, client_id;
+    struct user_groups user_groups;
     uint64_t conn_number;
 };
 

@@ -119,7 +119,7 @@ struct acl_who request_who(const struct request *request)
 {
     const struct api_common *common = api_common_of(request);
     return (struct acl_who){&common->view->acl_rules, &common->view->image->acls, request_user(request),
-                            request_host(request)};
+                            request_host(request), request_groups(request)};
 }
 
 /* Each broker reads _schemas for its registry, and a broker may have no right but ClusterAction. */

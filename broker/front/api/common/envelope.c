@@ -67,9 +67,16 @@ static void on_answer(void *context, enum err err, void *response, struct arena 
     mem_free(wrapped);
 }
 
-static struct bytes principal(struct str user, struct buf *out)
+/* An older controller would skip the groups. It refuses any type but User. */
+static struct str principal_type(struct user_groups groups)
 {
-    struct default_principal name = {.type = STR("User"), .name = user};
+    return groups.count > 0 ? STR("UserWithGroups") : STR("User");
+}
+
+static struct bytes principal(const struct request *client, struct buf *out)
+{
+    struct default_principal name = {.type = principal_type(request_groups(client)),
+                                     .name = request_user(client)};
     buf_put_u16(out, 0); /* Its version. */
     wire_encode(&default_principal_message, 0, &name, out, NULL);
     return (struct bytes){out->data, (int32_t)out->size};
@@ -86,8 +93,9 @@ void call_controller_for(const struct request *client, const struct call *call, 
                            call->key, call->version, client->correlation_id, client->client_id, {0}});
     wire_encode(wire_apis[call->key].request, call->version, body, &inner, NULL);
     struct envelope_request envelope = {.request_data = {inner.data, (int32_t)inner.size},
-                                        .request_principal = principal(request_user(client), &user),
-                                        .client_host_address = {host.bytes, host.size}};
+                                        .request_principal = principal(client, &user),
+                                        .client_host_address = {host.bytes, host.size},
+                                        .groups = user_groups_bytes(request_groups(client))};
     if (!str_empty(request_via(client)))
         envelope.via = audit_text(request_via(client));
     channel_call(common->quorum, &(struct call){on_answer, wrapped, API_ENVELOPE, 0, call->timeout_ms},
@@ -227,8 +235,8 @@ void forward(struct request *request)
             reply_leaderless(request);
         return;
     }
-    size_t wrapping =
-        (size_t)request_user(request).size + (size_t)audit_text(request_via(request)).size + 100;
+    size_t wrapping = (size_t)request_user(request).size + (size_t)audit_text(request_via(request)).size +
+                      (size_t)user_groups_bytes(request_groups(request)).size + 128;
     if (request->frame->size + wrapping > (size_t)request->server->limits.request_max) {
         request_abort(request); /* The controller would close the connection that all share. */
         return;
@@ -247,7 +255,8 @@ bool forward_is_wanted(const struct call *call)
 
 /* ---- the controller ---- */
 
-static bool read_principal(struct bytes from, struct arena *arena, struct str *user)
+static bool read_principal(struct bytes from, struct user_groups groups, struct arena *arena,
+                           struct str *user)
 {
     struct cursor in = cursor_of(from.data, from.size > 0 ? (size_t)from.size : 0);
     const struct wire_message *message = &default_principal_message;
@@ -257,7 +266,7 @@ static bool read_principal(struct bytes from, struct arena *arena, struct str *u
         wire_decode(message, version, &in, arena, &body))
         return false;
     *user = ((const struct default_principal *)body)->name;
-    return str_is(((const struct default_principal *)body)->type, "User");
+    return str_eq(((const struct default_principal *)body)->type, principal_type(groups));
 }
 
 static void refuse(struct request *request, int16_t error)
@@ -272,16 +281,18 @@ bool envelope_open(struct request *request)
     const struct envelope_request *asked = request->body;
     struct address host = {.size = asked->client_host_address.size};
     struct str user;
+    struct user_groups groups;
     char text[ADDRESS_TEXT];
     if ((host.size != 0 && host.size != 4 && host.size != 16) || asked->request_data.size < 0 ||
-        !read_principal(asked->request_principal, &request->arena, &user)) {
+        !user_groups_read(asked->groups, &groups) ||
+        !read_principal(asked->request_principal, groups, &request->arena, &user)) {
         refuse(request, KE_INVALID_REQUEST);
         return false;
     }
     if (host.size)
         memcpy(host.bytes, asked->client_host_address.data, (size_t)host.size);
     if (request_unwrap(request, asked->request_data, user,
-                       arena_str(&request->arena, address_print(&host, text)))) {
+                       arena_str(&request->arena, address_print(&host, text)), groups)) {
         /* The sender comes first, so that what it claims cannot push its name out of the line. */
         if (audit_is_on(&request->server->audit))
             request->envelope->via = arena_printf(

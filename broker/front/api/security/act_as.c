@@ -51,12 +51,13 @@ static void deny(struct security_api *api, struct request *request, struct str w
     request_refuse(request, KE_CLUSTER_AUTHORIZATION_FAILED, why);
 }
 
-static void hand_over(struct request *request)
+static void hand_over(struct request *request, struct user_groups groups)
 {
     const struct act_as_request *asked = request->body;
 
     request->conn->acts_as = mem_copy_str(asked->user);
     request->conn->acts_from = mem_copy_str(asked->host);
+    user_groups_set(&request->conn->groups, groups);
     request_reply(request, wire_new(&request->arena, act_as_response));
 }
 
@@ -64,20 +65,23 @@ void handle_act_as(struct security_api *api, struct request *request)
 {
     const struct act_as_request *asked = request->body;
     struct conn *conn = request->conn;
+    struct user_groups groups;
 
     if (conn->listener != api->view->listeners.inter_broker || conn->acts_as) {
         deny(api, request, STR("ActAs is accepted once for a connection, on the inter-broker listener."));
     } else if (str_empty(asked->user) || address_parse(asked->host).size == 0) {
         request_refuse(request, KE_INVALID_REQUEST, STR("ActAs needs a user name and an IP address."));
+    } else if (!user_groups_read(asked->groups, &groups)) {
+        request_refuse(request, KE_INVALID_REQUEST, STR("The groups in ActAs are malformed."));
     } else if (asked->wants_challenge) {
         request_reply(request, &(struct act_as_response){.error_code = KE_CLUSTER_AUTHORIZATION_FAILED,
                                                          .error_message = STR_NULL,
                                                          .challenge = challenge_of(api, request)});
     } else if (is_signed_by_node(api, request)) {
-        hand_over(request);
-    } else if (asked->proof.size <= 0 && brokers_act_unsigned(api->view->image)) {
+        hand_over(request, groups);
+    } else if (asked->proof.size <= 0 && groups.count == 0 && brokers_act_unsigned(api->view->image)) {
         conn->acts_via = mem_copy_str(arena_printf(&request->arena, "User:%.*s", STR_ARG(conn_user(conn))));
-        hand_over(request);
+        hand_over(request, groups);
     } else {
         deny(api, request, STR("ActAs is accepted only from a registered node of this cluster."));
     }

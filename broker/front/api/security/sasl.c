@@ -189,6 +189,9 @@ static void begin_session(struct security_api *api, struct conn *conn)
                   "peer=%s user=\"%.*s\"", conn->peer, STR_ARG(conn_user(conn)));
     else
         conn_set_user(conn, (struct str){(char *)sasl->user.data, (int32_t)sasl->user.size});
+    if (!conn->acts_as) /* After ActAs, they are not those of the node that logs in. */
+        user_groups_set(&conn->groups, sasl->groups);
+    user_groups_free(&sasl->groups);
     sasl->known_once = true;
     conn->activity.awaits_login = false;
     conn->activity.mechanism = sasl_names[sasl->mechanism];

@@ -6,7 +6,9 @@
  */
 #include "broker/front/api/security/sasl_steps.h"
 
+#include "broker/base/metadata/levels.h"
 #include "broker/base/sasl/provider.h"
+#include "broker/front/api/security/security_api.h"
 
 enum { STEP_MS_MAX = 30000, USER_SIZE_MAX = 4096 };
 
@@ -41,6 +43,14 @@ static bool is_principal_name(struct str user)
     return user.size > 0 && user.size <= USER_SIZE_MAX && !str_has_nul(user);
 }
 
+/* No ACL counts for a super user. So nodes can log in before there is any metadata. */
+static bool is_too_early_for_groups(const struct request *request, const struct sasl_step *step)
+{
+    const struct cluster_view *view = security_api_of(request)->view;
+    bool has_acls = view->acl_rules.on && !map_get_str(&view->acl_rules.super_users, step->user);
+    return step->groups.count > 0 && has_acls && !image_carries_groups(view->image);
+}
+
 static void on_step(void *owner, const struct sasl_step *step)
 {
     struct sasl *sasl = owner;
@@ -66,7 +76,10 @@ static void on_step(void *owner, const struct sasl_step *step)
         result.is_challenge = result.token.size > 0;
     } else if (step->outcome == SASL_DONE && !is_principal_name(step->user)) {
         result.fault = "Authentication failed: the principal name is empty, too long or contains a zero byte";
+    } else if (step->outcome == SASL_DONE && is_too_early_for_groups(request, step)) {
+        result.fault = "Authentication failed: " USER_GROUPS_NEED;
     } else if (step->outcome == SASL_DONE) {
+        user_groups_set(&sasl->groups, step->groups);
         limit_session(sasl, step->expires_ms, env_login_wall(request->server->env));
         sasl->state = SASL_KNOWN;
     }

@@ -15,9 +15,13 @@ bool tokens_refuse(struct request *request)
         request->envelope) /* Whoever passed it on has asked already. */
         return false;
     bool proved = !conn->acts_as && (conn->sasl ? !conn->sasl->by_token : conn->user != NULL);
-    if (!proved)
-        request_refuse(request, KE_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, STR_NULL);
-    return !proved;
+    /* A login with the token would have no groups, and so escape their DENY. */
+    bool sheds_groups = request->key == API_CREATE_DELEGATION_TOKEN && conn->groups.count > 0;
+    if (proved && !sheds_groups)
+        return false;
+
+    request_refuse(request, KE_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, STR_NULL);
+    return true;
 }
 
 /* ---- describing ---- */

@@ -37,6 +37,12 @@ static void submit_as(struct http_conn *conn, struct str user)
     registry_http_submit(listener_of(conn)->registry, conn);
 }
 
+static void submit_in_session(struct http_conn *conn, const struct session *session)
+{
+    user_groups_set(&conn->groups, session_groups(session));
+    submit_as(conn, session_user(session));
+}
+
 static void on_login(struct http_conn *conn, enum login_result result, const struct session *session)
 {
     if (!session) {
@@ -45,14 +51,14 @@ static void on_login(struct http_conn *conn, enum login_result result, const str
     }
 
     login_cache_add(&listener_of(conn)->cache, conn, session);
-    submit_as(conn, session_user(session));
+    submit_in_session(conn, session);
 }
 
 static void log_in(struct http_conn *conn)
 {
     const struct session *session = login_cache_find(&listener_of(conn)->cache, conn);
     if (session)
-        submit_as(conn, session_user(session));
+        submit_in_session(conn, session);
     else
         login_by_request(conn, on_login);
 }

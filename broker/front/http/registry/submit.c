@@ -53,7 +53,7 @@ static bool allows(void *context, const struct registry_right *right)
     const struct http_conn *conn = submission->conn;
     const struct admin *admin = conn->http->owner;
     const struct acl_who who = {&admin->view->acl_rules, &admin->view->image->acls, user_of(conn),
-                                str_of(conn->peer)};
+                                str_of(conn->peer), conn->groups};
 
     if (who.rules->on && !acl_may(&who, right->operation, right->resource, right->name)) {
         if (!right->is_filter)

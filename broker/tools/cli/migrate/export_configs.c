@@ -53,6 +53,7 @@ static const char *const not_in_kafka[] = {
     "log.scrub.on.read",
     "metrics.partition.level",
     "reserved.broker.max.id",
+    "sasl.oauthbearer.groups.claim.name",
     "sasl.oauthbearer.header.urlencode",
     "schema.compatibility.level",
     "schema.registry.allowed.hosts",

@@ -388,6 +388,20 @@ static struct str acl_host(struct writer *writer, const struct acl *acl)
     return acl->host;
 }
 
+static void review_group(struct writer *writer, const struct acl *acl)
+{
+    const char *verb = acl->permission == ACL_DENY ? "denies" : "allows";
+    if (!acl_principal_is_group(acl->principal))
+        return;
+
+    findings_differ(
+        writer->findings,
+        "the ACL that %s %.*s to %s on %s %.*s %s nothing: Kafka's StandardAuthorizer ignores ACLs "
+        "for groups. Add one for each member first",
+        verb, STR_ARG(acl->principal), acl_operation_name(acl->operation), acl_resource_name(acl->resource),
+        STR_ARG(acl->name), verb);
+}
+
 /* The id is a hash of the binding, so that all nodes write the same one. */
 static void put_acl(struct writer *writer, const struct meta_record *from)
 {
@@ -396,6 +410,7 @@ static void put_acl(struct writer *writer, const struct meta_record *from)
     struct buf bytes = {0};
     uint64_t hash[2];
     uint8_t random[16];
+    review_group(writer, acl);
     meta_encode(from, &bytes);
     siphash128(no_secret, bytes.data, bytes.size, hash);
     buf_free(&bytes);
