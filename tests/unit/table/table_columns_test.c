@@ -1,4 +1,5 @@
 /* table_columns_test.c - how a table's columns follow the schemas of its records, and their limits. */
+#include "broker/services/table/format/column_names.h"
 #include "common/prng.h"
 #include "tests/unit/table/table_world.h"
 
@@ -376,4 +377,11 @@ Test(table_columns, a_field_id_keeps_its_place_and_its_type_for_ever)
         }
     }
     cr_assert_gt(table_world.loaded->columns->count, 100);
+}
+
+Test(table_columns, a_name_that_is_not_utf8_clashes_only_with_itself)
+{
+    cr_assert(column_names_clash(STR("id"), STR("ID")));
+    cr_assert(column_names_clash(STR("id\xff"), STR("id\xff")));
+    cr_assert_not(column_names_clash(STR("id\xff"), STR("id")));
 }

@@ -27,13 +27,18 @@ static void put_safe_name(struct buf *out, struct str name)
         buf_put_u8(out, '_');
 }
 
-/* Some letters, such as the Kelvin sign and K, have only their lower case in common. */
+/* Some letters, such as the Kelvin sign and K, have only their lower case in common. A stored name that is
+ * not UTF-8 has no case. */
 static void fold_case(struct buf *folded, struct str name)
 {
+    folded->size = 0;
+    if (!utf8_is_valid(name)) {
+        buf_put_str(folded, name);
+        return;
+    }
+
     struct buf lower = {0};
     (void)letter_case_put_lower(&lower, name);
-
-    folded->size = 0;
     letter_case_put_upper(folded, buf_text(&lower));
     buf_free(&lower);
 }
