@@ -51,7 +51,7 @@ static void allow_eve(struct script_run *run, enum acl_operation operation, cons
                                       .pattern = ACL_LITERAL,
                                       .principal = STR("User:eve"),
                                       .host = STR("*"),
-                                      .operation = operation,
+                                      .operation = (int8_t)operation,
                                       .permission = ACL_ALLOW});
 }
 
