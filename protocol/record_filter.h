@@ -1,7 +1,8 @@
 /*
  * record_filter.h - which records a search wants. Brokers and commands share it, so their results are equal.
  *
- * Bytes are compared as they are. A record must pass every part that is not null. PURE.
+ * Bytes are compared as they are, but `contains` also finds characters that JSON has written as \u escapes.
+ * A record must pass every part that is not null. PURE.
  */
 #ifndef PROTOCOL_RECORD_FILTER_H
 #define PROTOCOL_RECORD_FILTER_H

@@ -276,6 +276,27 @@ Test(search, the_check_of_a_whole_batch_agrees_with_memmem)
     cr_expect(found > 1000 && found < 4000);
 }
 
+Test(search, contains_finds_what_json_has_escaped)
+{
+    static const struct {
+        const char *stored, *wanted;
+        bool is_found;
+    } cases[] = {{"Z\\u00fcrich", "Zürich", true},  {"Z\\u00FCrich", "ü", true},
+                 {"Z\\u00fcrich", "\\u00fc", true}, {"\\ud83d\\ude00", "😀", true},
+                 {"a\\u003cb", "a<b", true},        {"\\\\\\u00fc", "ü", true},
+                 {"Z\\\\u00fcrich", "ü", false},    {"\\u00f", "ü", false},
+                 {"\\ud83d\\u00fc\\", "ü", true},   {"\\u00gc\\ud83d", "ü", false}};
+
+    for (size_t i = 0; i < countof(cases); i++) {
+        struct record_filter filter = RECORD_FILTER_ALL;
+        filter.contains = (struct bytes){(const uint8_t *)cases[i].wanted, (int32_t)strlen(cases[i].wanted)};
+        struct record record = {
+            .value = {(const uint8_t *)cases[i].stored, (int32_t)strlen(cases[i].stored)}};
+        cr_assert_eq(record_filter_passes(&filter, &record), cases[i].is_found, "case %zu", i);
+        cr_assert(record_filter_may_pass(&filter, record.value.data, (size_t)record.value.size));
+    }
+}
+
 static struct search_records_response last;
 
 static void keep_response(const void *body)
