@@ -44,23 +44,32 @@ static void ask(struct survey *survey, int32_t broker, struct groups_request req
     send_question((struct question){.survey = survey, .broker = broker, .batch = batch}, request);
 }
 
-static void ask_ends(struct survey *survey)
+static void ask_offsets(struct survey *survey, struct offset_query *query, int64_t timestamp)
 {
-    for (size_t i = 0; i < survey->groups.count; i++)
-        group_sort_partitions(&survey->groups.items[i]);
-
-    survey->ends = groups_end_lookups(survey->groups.items, survey->groups.count, &survey->memory);
-    survey->ends.batch_max = PARTITIONS_AT_ONCE;
-    for (size_t i = 0; i < survey->ends.count; i++) {
-        struct offset_lookup *end = &survey->ends.items[i];
+    *query = groups_end_lookups(survey->groups.items, survey->groups.count, &survey->memory);
+    query->timestamp = timestamp;
+    query->batch_max = PARTITIONS_AT_ONCE;
+    for (size_t i = 0; i < query->count; i++) {
+        struct offset_lookup *end = &query->items[i];
         const struct meta_partition *known =
             topic_partition(image_topic(survey->view->image, end->id.topic), end->id.index);
         end->leader = known ? known->leader : -1;
     }
 
-    for (struct offset_batch *batch = offsets_plan(&survey->ends, &survey->memory); batch;
-         batch = batch->next)
+    for (struct offset_batch *batch = offsets_plan(query, &survey->memory); batch; batch = batch->next)
         ask(survey, batch->leader, (struct groups_request){API_LIST_OFFSETS, 6, &batch->request}, batch);
+}
+
+static void ask_ends(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->groups.count; i++)
+        group_sort_partitions(&survey->groups.items[i]);
+
+    survey->open++; /* A question that fails at once must not end this step. */
+    if (survey->everywhere)
+        ask_offsets(survey, &survey->starts, OFFSET_EARLIEST);
+    ask_offsets(survey, &survey->ends, OFFSET_LATEST);
+    survey->open--;
 }
 
 /* ---- the ages of share groups' records ---- */
@@ -206,7 +215,7 @@ static void forget(struct survey *survey)
         described_group_free(&survey->groups.items[i]);
     vec_free(&survey->groups);
     map_free(&survey->by_id);
-    survey->ends = (struct offset_query){0};
+    survey->starts = survey->ends = (struct offset_query){0};
     arena_free(&survey->memory);
 }
 
@@ -237,8 +246,10 @@ static void go_on(struct survey *survey)
 
     if (!survey->ages.deadline_ms) {
         survey->ages.deadline_ms = env_now(survey->runtime->env) + AGES_MS;
-        for (size_t i = 0; i < survey->groups.count; i++)
+        for (size_t i = 0; i < survey->groups.count; i++) {
+            group_take_starts(&survey->groups.items[i], survey->starts.items, survey->starts.count);
             group_take_ends(&survey->groups.items[i], survey->ends.items, survey->ends.count);
+        }
     }
     if (!survey->everywhere && env_now(survey->runtime->env) < survey->ages.deadline_ms)
         ask_ages(survey);

@@ -30,7 +30,7 @@ struct survey {
     struct arena memory;
     VEC(struct described_group) groups;
     struct map by_id; /* Id -> number in groups, plus one. */
-    struct offset_query ends;
+    struct offset_query starts, ends;
     struct map peers; /* Two for each broker: connections apart from those that do the work. */
     struct list waits;
     int open; /* Questions without an answer. */

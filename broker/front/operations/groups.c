@@ -138,6 +138,16 @@ struct offset_query groups_end_lookups(const struct described_group *groups, siz
     return query;
 }
 
+void group_take_starts(struct described_group *group, const struct offset_lookup *starts, size_t count)
+{
+    for (size_t p = 0; p < group->partitions.count; p++) {
+        struct described_partition *partition = &group->partitions.items[p];
+        const struct offset_lookup *start =
+            sort_find(partition, starts, count, sizeof *starts, compare_partition_ids);
+        partition->log_start = start ? max_of(start->offset, 0) : 0;
+    }
+}
+
 void group_take_ends(struct described_group *group, const struct offset_lookup *ends, size_t count)
 {
     for (size_t p = 0; p < group->partitions.count; p++) {
@@ -153,8 +163,9 @@ void group_set_end(const struct described_group *group, struct described_partiti
     partition->end = end;
 
     /* A share group may be done with records after its start offset, so its coordinator counts. */
+    int64_t first = max_of(partition->committed, partition->log_start);
     if (group->type != GROUP_TYPE_SHARE && end >= 0 && partition->committed >= 0)
-        partition->lag = end > partition->committed ? end - partition->committed : 0;
+        partition->lag = end > first ? end - first : 0;
 }
 
 struct search_records_request *group_age_request(const struct described_partition *partition,
@@ -206,6 +217,34 @@ int64_t group_lag(const struct described_group *group, struct str topic)
             return -1;
         sum = sum_capped(max_of(sum, 0), partition->lag);
     }
+    return sum;
+}
+
+struct lag_bounds group_lag_bounds(const struct described_partition *partitions, size_t count,
+                                   struct str topic)
+{
+    struct lag_bounds sum = {0};
+    bool has_known = false, has_unknown = false;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct described_partition *partition = &partitions[i];
+        if (topic.size >= 0 && !str_eq(partition->id.topic, topic))
+            continue;
+
+        int64_t most = partition->lag;
+        if (partition->committed < 0 && partition->end >= 0)
+            most = max_of(partition->end - partition->log_start, 0);
+        has_known |= most >= 0;
+        has_unknown |= most < 0;
+
+        sum.least = sum_capped(sum.least, max_of(partition->lag, 0));
+        sum.most = sum_capped(sum.most, max_of(most, 0));
+        if (partition->committed >= 0 && partition->committed < partition->log_start)
+            sum.missed = sum_capped(sum.missed, partition->log_start - partition->committed);
+    }
+
+    sum.least = has_known ? sum.least : -1;
+    sum.most = has_known && !has_unknown ? sum.most : -1;
     return sum;
 }
 

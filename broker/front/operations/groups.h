@@ -4,7 +4,7 @@
  * The caller sends the requests to the group's coordinator, and works in this order:
  *
  *   groups_describe_request, groups_offsets_request  ->  groups_take  ->  group_sort_partitions
- *       ->  groups_end_lookups  ->  ListOffsets (offsets.h)  ->  group_take_ends
+ *       ->  groups_end_lookups  ->  ListOffsets (offsets.h)  ->  group_take_starts  ->  group_take_ends
  *
  * Each type has a describe request of its own, to which a group of another type does not exist. An offset,
  * epoch, lag or age that is not known is -1.
@@ -39,6 +39,8 @@ struct described_partition {
     /* In a share group with a back-off or a delay; otherwise all are 0. */
     int64_t waiting, next_due_ms;
     int64_t lag_offset; /* The first record that is neither finished nor waiting. */
+
+    int64_t log_start; /* It is 0 unless it is known. */
 };
 
 /* The offset of the record whose age is the time lag. */
@@ -154,6 +156,8 @@ bool group_next_rebalance(struct str *lines, struct group_rebalance *rebalance);
 /* Returns a query for the end of each partition of the groups, sorted. The caller fills in the leaders. */
 struct offset_query groups_end_lookups(const struct described_group *groups, size_t count,
                                        struct arena *arena);
+/* The same lookups, for OFFSET_EARLIEST. Without this step, the lag also counts deleted records. */
+void group_take_starts(struct described_group *group, const struct offset_lookup *starts, size_t count);
 void group_take_ends(struct described_group *group, const struct offset_lookup *ends, size_t count);
 
 /* Sets the end offset and the lag. Without a committed offset, the lag is not known. */
@@ -169,6 +173,17 @@ void group_take_age(struct described_partition *partition, const struct search_r
 /* Sums the lag in one topic, or in all (null). Returns -1 without offsets, or if the lag of one is unknown.
  */
 int64_t group_lag(const struct described_group *group, struct str topic);
+
+/* What is known of a lag even where group_lag() is not. */
+struct lag_bounds {
+    int64_t least;  /* -1: nothing is known of any partition. */
+    int64_t most;   /* It adds all records of partitions without an offset. -1: a leader has not responded. */
+    int64_t missed; /* These were deleted before the group had consumed them, and are no lag. */
+};
+
+/* Sums these partitions of a group, in one topic or in all (null). */
+struct lag_bounds group_lag_bounds(const struct described_partition *partitions, size_t count,
+                                   struct str topic);
 
 struct waiting_sum {
     int64_t records;     /* -1: it is no share group, or a leader has not responded. */

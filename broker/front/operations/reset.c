@@ -72,6 +72,26 @@ void reset_plan(struct reset *reset)
         plan_partition(reset->target, &reset->partitions.items[i]);
 }
 
+struct reset_effect reset_effect_of(const struct reset_partition *partition, int64_t unfinished)
+{
+    int64_t end = partition->found[RESET_END];
+    int64_t from = min_of(max_of(partition->committed, partition->found[RESET_START]), end);
+    int64_t to = min_of(partition->offset, end);
+    int64_t back = max_of(from - to, 0), passed = max_of(to - from, 0), ahead = end - from;
+
+    if (partition->committed < 0)
+        return (struct reset_effect){.skipped = passed, .is_exact = true};
+    if (unfinished < 0)
+        return (struct reset_effect){.repeated = end - to, .skipped = passed};
+
+    /* Only the number of the finished records is known, and not on which side of the new offset they are. */
+    int64_t finished = max_of(ahead - unfinished, 0);
+    int64_t after_most = min_of(finished, ahead - passed), after_least = max_of(finished - passed, 0);
+    return (struct reset_effect){.repeated = back + after_most,
+                                 .skipped = passed - (finished - after_most),
+                                 .is_exact = after_most == after_least};
+}
+
 /* ---- the commit ---- */
 
 bool reset_config_means_share(struct str name)

@@ -56,6 +56,19 @@ const struct reset_partition *reset_find_unshiftable(const struct reset *reset);
 bool reset_needs(const struct reset *reset, enum reset_lookup lookup, int64_t *timestamp);
 void reset_plan(struct reset *reset);
 
+/* What a planned reset does to the records that the log holds. */
+struct reset_effect {
+    int64_t repeated; /* They were consumed, and will be again. */
+    int64_t skipped;  /* They were not consumed, and will not be. */
+    bool is_exact;    /* Otherwise both are upper bounds. */
+};
+
+/*
+ * It needs RESET_START and RESET_END. A share group may have finished records after its start offset, so it
+ * gives the number of those that are `unfinished`, or -1 if that is not known. Other groups give INT64_MAX.
+ */
+struct reset_effect reset_effect_of(const struct reset_partition *partition, int64_t unfinished);
+
 /* A reset creates a missing group. It is a share group if this holds for a config that is set for it. */
 bool reset_config_means_share(struct str name);
 

@@ -43,14 +43,18 @@ static void put_topic(struct group_view *view, struct routes *routes, struct str
 {
     struct routed_topic *topic = routes_find(routes, arena_str(&view->arena, name).data, false);
     int64_t *ends = arena_alloc(&view->arena, ((size_t)topic->count + 1) * sizeof *ends);
+    int64_t *starts = arena_alloc(&view->arena, ((size_t)topic->count + 1) * sizeof *starts);
     int64_t now_ms = env_wall(&view->client->shell.env);
+    routes_offsets(routes, topic, OFFSET_EARLIEST, starts);
     routes_offsets(routes, topic, OFFSET_LATEST, ends);
     for (int32_t p = 0; p < topic->count; p++) {
         struct topic_partition_id id = {name, p};
         struct described_partition *partition = group_find_partition(&view->described, id);
         struct described_member owners = owners_of(view, id);
-        if (partition)
+        if (partition) {
+            partition->log_start = max_of(starts[p], 0);
             group_set_end(&view->described, partition, ends[p]);
+        }
         if (!partition || (partition->committed < 0 && owners.id.size < 0))
             continue;
 
@@ -78,7 +82,7 @@ static void put_topic(struct group_view *view, struct routes *routes, struct str
 static int64_t count_unfetched(struct group_view *view, struct routes *routes, struct str name)
 {
     struct routed_topic *topic = routes_find(routes, arena_str(&view->arena, name).data, false);
-    int64_t *starts = NULL, count = 0;
+    int64_t count = 0;
 
     for (int32_t p = 0; p < topic->count; p++) {
         const struct described_partition *partition =
@@ -86,11 +90,7 @@ static int64_t count_unfetched(struct group_view *view, struct routes *routes, s
         if (!partition || partition->committed >= 0 || partition->end <= 0)
             continue;
 
-        if (!starts) {
-            starts = arena_alloc(&view->arena, (size_t)topic->count * sizeof *starts);
-            routes_offsets(routes, topic, OFFSET_EARLIEST, starts);
-        }
-        count += starts[p] < 0 ? 0 : max_of(partition->end - starts[p], 0);
+        count += max_of(partition->end - partition->log_start, 0);
     }
     return count;
 }
@@ -117,6 +117,10 @@ static void warn_of_queue(struct group_view *view, struct routes *routes)
     if (!str_empty(group->dead_letter_fault))
         fprintf(stderr, "cairn: warning: the group's dead-letter topic does not work: %s\n",
                 terminal_name(arena_str(&view->arena, group->dead_letter_fault).data));
+    int64_t missed = group_lag_bounds(group->partitions.items, group->partitions.count, STR_NULL).missed;
+    if (missed > 0)
+        fprintf(stderr, "cairn: warning: %lld record%s deleted before the group had consumed %s\n",
+                (long long)missed, missed == 1 ? " was" : "s were", missed == 1 ? "it" : "them");
     if (group->starts_at_end && view->topics.count == 0)
         fprintf(stderr,
                 "A new share group of this name skips the records that are already there. " TO_KEEP_THEM);

@@ -103,11 +103,13 @@ struct search {
     int64_t now_ms; /* The ages in one group are measured from the same moment. */
 };
 
+/* The ends of the topic's partitions are followed by their starts. */
 static const int64_t *ends_of(struct search *search, struct routed_topic *topic)
 {
     int64_t *ends = map_get_str(&search->ends, str_of(topic->name));
     if (!ends) {
-        ends = arena_alloc(search->arena, ((size_t)topic->count + 1) * sizeof *ends);
+        ends = arena_alloc(search->arena, (2 * (size_t)topic->count + 1) * sizeof *ends);
+        routes_offsets(&search->routes, topic, OFFSET_EARLIEST, ends + topic->count);
         routes_offsets(&search->routes, topic, OFFSET_LATEST, ends);
         map_put_str(&search->ends, str_of(topic->name), ends);
     }
@@ -132,6 +134,7 @@ static bool look_at_partition(struct search *search, const struct described_grou
         int64_t end = ends_of(search, topic)[id.index];
         if (end < 0)
             return false;
+        partition->log_start = max_of(ends_of(search, topic)[topic->count + id.index], 0);
         group_set_end(group, partition, end);
     }
     if (partition->lag <= 0)

@@ -111,3 +111,44 @@ Test(operations_reset, an_error_in_a_later_topic_fails_the_commit)
     response.topics.count = 1;
     cr_assert_eq(reset_commit_error(false, &response, &message), KE_NONE);
 }
+
+/* Counts record by record. Bit N of `finished` is set if the group is done with offset N. */
+static struct reset_effect count_effect(const struct reset_partition *partition, unsigned finished,
+                                        int64_t *unfinished)
+{
+    struct reset_effect effect = {0};
+    *unfinished = 0;
+    for (int64_t at = partition->found[RESET_START]; at < partition->found[RESET_END]; at++) {
+        bool is_done = at < partition->committed || (finished >> at & 1);
+        effect.repeated += is_done && at >= partition->offset;
+        effect.skipped += !is_done && at < partition->offset;
+        *unfinished += !is_done;
+    }
+    return effect;
+}
+
+Test(operations_reset, the_effect_is_exact_or_an_upper_bound)
+{
+    for (int seed = 0; seed < 5000; seed++) {
+        struct prng prng = {(uint64_t)seed};
+        int64_t start = (int64_t)prng_below(&prng, 4), end = start + (int64_t)prng_below(&prng, 8);
+        struct reset_partition partition = {
+            .committed = (int64_t)prng_below(&prng, 14) - 1,
+            .found = {start, end},
+            .offset = start + (int64_t)prng_below(&prng, (uint64_t)(end - start + 1))};
+        bool is_share = seed % 2 && partition.committed >= 0;
+
+        int64_t unfinished;
+        unsigned finished = is_share ? (unsigned)prng_below(&prng, 4096) : 0;
+        struct reset_effect truth = count_effect(&partition, finished, &unfinished);
+        struct reset_effect told = reset_effect_of(&partition, is_share ? unfinished : INT64_MAX);
+        struct reset_effect blind = reset_effect_of(&partition, -1);
+
+        bool is_at_edge = partition.offset == end || partition.offset <= partition.committed;
+        cr_assert(told.is_exact || (is_share && !is_at_edge), "seed %d", seed);
+        cr_assert(told.repeated >= truth.repeated && told.skipped >= truth.skipped, "seed %d", seed);
+        cr_assert(blind.repeated >= truth.repeated && blind.skipped >= truth.skipped, "seed %d", seed);
+        if (told.is_exact)
+            cr_assert(told.repeated == truth.repeated && told.skipped == truth.skipped, "seed %d", seed);
+    }
+}

@@ -29,6 +29,13 @@ void rest_put_group_identity(struct json_out *out, const struct described_group 
     json_out_int(out, "coordinator", group->coordinator);
 }
 
+void rest_put_lag_bounds(struct json_out *out, struct lag_bounds bounds)
+{
+    json_out_count(out, "lagAtLeast", bounds.least);
+    json_out_count(out, "lagAtMost", bounds.most);
+    json_out_int(out, "missed", bounds.missed);
+}
+
 static int by_member(const void *a, const void *b)
 {
     const struct group_assignment *one = a, *other = b;
@@ -116,6 +123,7 @@ static int64_t put_partitions(struct rest_call *call, const struct described_gro
         json_out_count(out, "committedOffset", partition->committed);
         json_out_count(out, "endOffset", partition->end);
         json_out_count(out, "lag", partition->lag);
+        rest_put_lag_bounds(out, group_lag_bounds(partition, 1, STR_NULL));
         rest_put_thousands(call, "lagSeconds", partition->age_ms);
         put_waiting(out, group_waiting(group, partition, 1));
         json_out_array(out, "members");
@@ -152,6 +160,7 @@ static void reply_group(struct rest_call *call)
     json_out_count(out, "epoch", group->epoch);
     int64_t age_ms = put_partitions(call, group);
     put_lag(call, group_lag(group, STR_NULL), age_ms);
+    rest_put_lag_bounds(out, group_lag_bounds(group->partitions.items, group->partitions.count, STR_NULL));
     put_waiting(out, group_waiting(group, group->partitions.items, group->partitions.count));
     json_out_str(out, "deadLetterFault",
                  str_empty(group->dead_letter_fault) ? STR_NULL : group->dead_letter_fault);

@@ -40,7 +40,7 @@ struct group_query {
     /* Private. */
     rest_step *next, *found;
     VEC(struct group_request) requests;
-    struct offset_lookups ends;
+    struct offset_lookups starts, ends;
     struct {
         size_t sent, taken; /* Of `requests`. */
         int64_t deadline_ms;
@@ -51,6 +51,7 @@ struct group_query {
 
 void group_query_free(struct rest_call *call);
 void rest_put_group_identity(struct json_out *out, const struct described_group *group);
+void rest_put_lag_bounds(struct json_out *out, struct lag_bounds bounds);
 
 /* ---- rest_groups_describe.c ---- */
 void group_query_list(struct rest_call *call, rest_step *next); /* All that the principal may describe. */

@@ -42,9 +42,12 @@ void offset_lookups_take(struct rest_call *call, struct offset_lookups *lookups)
 static void on_ends(struct rest_call *call)
 {
     struct group_query *query = call->state;
+    offset_lookups_take(call, &query->starts);
     offset_lookups_take(call, &query->ends);
-    for (size_t g = 0; g < query->list.count; g++)
+    for (size_t g = 0; g < query->list.count; g++) {
+        group_take_starts(&query->list.items[g], query->starts.items, query->starts.count);
         group_take_ends(&query->list.items[g], query->ends.items, query->ends.count);
+    }
     rest_then(call, query->next);
 }
 
@@ -61,8 +64,13 @@ void group_query_find_lags(struct rest_call *call, rest_step *next)
     struct group_query *query = call->state;
     struct offset_query ends = groups_end_lookups(query->list.items, query->list.count, &call->arena);
     query->ends = (struct offset_lookups){.items = ends.items, .count = ends.count};
+    query->starts = query->ends;
+    query->starts.items = arena_alloc(&call->arena, (ends.count + 1) * sizeof *ends.items);
+    memcpy(query->starts.items, ends.items, ends.count * sizeof *ends.items);
+
     query->next = next;
     call->timeout_ms = REST_BRIEF_TIMEOUT_MS;
+    offset_lookups_ask(call, &query->starts, OFFSET_EARLIEST);
     offset_lookups_ask(call, &query->ends, OFFSET_LATEST);
     rest_then(call, on_ends);
 }

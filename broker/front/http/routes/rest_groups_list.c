@@ -19,6 +19,7 @@ struct listing {
 struct ranked_group {
     const struct described_group *group;
     int64_t lag;
+    struct lag_bounds bounds;
 };
 
 static bool is_paged_early(const struct listing *listing)
@@ -37,8 +38,9 @@ static bool uses_topic(const struct described_group *group, struct str topic)
 static int highest_lag_first(const void *a, const void *b)
 {
     const struct ranked_group *one = a, *other = b;
-    return one->lag != other->lag ? compare_ints(other->lag, one->lag)
-                                  : str_cmp(one->group->id, other->group->id);
+    int order = compare_ints(max_of(other->bounds.least, other->bounds.most),
+                             max_of(one->bounds.least, one->bounds.most));
+    return order ? order : str_cmp(one->group->id, other->group->id);
 }
 
 static void put_summary(struct json_out *out, const struct ranked_group *ranked)
@@ -54,7 +56,21 @@ static void put_summary(struct json_out *out, const struct ranked_group *ranked)
             json_out_str(out, NULL, partitions[i].id.topic);
     json_out_end(out);
     json_out_count(out, "lag", ranked->lag);
+    rest_put_lag_bounds(out, ranked->bounds);
     json_out_end(out);
+}
+
+/* No broker lists the groups in a partition of the offsets topic that has no leader. */
+static bool lacks_coordinator(const struct admin *admin)
+{
+    const struct topic *topic =
+        image_topic(admin->view->image, str_of(admin->coordinators->kinds[COORDINATOR_GROUP]->topic));
+    for (int32_t i = 0; topic && i < topic->partition_count; i++) {
+        const struct meta_partition *partition = topic_partition(topic, i);
+        if (partition && partition->leader < 0)
+            return true;
+    }
+    return false;
 }
 
 static void reply_list(struct rest_call *call)
@@ -63,9 +79,12 @@ static void reply_list(struct rest_call *call)
     const struct group_query *query = &listing->groups;
     size_t count = query->list.count, first = is_paged_early(listing) ? 0 : listing->offset;
     struct ranked_group *ranked = arena_alloc(&call->arena, (count + 1) * sizeof *ranked);
-    for (size_t i = 0; i < count; i++)
-        ranked[i] =
-            (struct ranked_group){&query->list.items[i], group_lag(&query->list.items[i], listing->topic)};
+    for (size_t i = 0; i < count; i++) {
+        const struct described_group *group = &query->list.items[i];
+        ranked[i] = (struct ranked_group){
+            group, group_lag(group, listing->topic),
+            group_lag_bounds(group->partitions.items, group->partitions.count, listing->topic)};
+    }
     if (listing->by_lag)
         qsort(ranked, count, sizeof *ranked, highest_lag_first);
     json_out_object(&call->out, NULL);
@@ -75,6 +94,7 @@ static void reply_list(struct rest_call *call)
         put_summary(&call->out, &ranked[i]);
     json_out_end(&call->out);
     json_out_ints(&call->out, "unreachable", query->unreachable.items, (int32_t)query->unreachable.count);
+    json_out_bool(&call->out, "complete", !query->unreachable.count && !lacks_coordinator(call->admin));
     json_out_end(&call->out);
     rest_reply(call, 200);
 }

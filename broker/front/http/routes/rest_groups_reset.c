@@ -6,6 +6,7 @@
  */
 #include "broker/front/http/routes/rest_groups.h"
 #include "broker/front/operations/reset.h"
+#include "common/sort.h"
 
 #include <jansson.h>
 
@@ -14,6 +15,7 @@ struct reset_call {
     struct reset plan;         /* Its partitions are sorted. The lookups are in the same order. */
     struct str topic;          /* Null: all with a committed offset. */
     json_t *indexes;           /* NULL: all of the topic. */
+    json_t *offsets;           /* NULL unless the request has an offset for each partition. */
     bool dry_run;
 
     struct offset_lookups lookups[RESET_LOOKUPS];
@@ -25,6 +27,20 @@ static void fail_active(struct rest_call *call)
 {
     rest_fail(call, 409, "NON_EMPTY_GROUP",
               "offsets can be reset only while the group has no members; stop its consumers first");
+}
+
+static void put_effect(struct json_out *out, const struct described_group *group,
+                       const struct reset_partition *partition)
+{
+    const struct described_partition *before = group_find_partition(group, partition->id);
+    int64_t unfinished = INT64_MAX;
+    if (group->type == GROUP_TYPE_SHARE && before)
+        unfinished = before->lag < 0 ? -1 : sum_capped(before->lag, max_of(before->waiting, 0));
+
+    struct reset_effect effect = reset_effect_of(partition, unfinished);
+    json_out_int(out, "repeated", effect.repeated);
+    json_out_int(out, "skipped", effect.skipped);
+    json_out_bool(out, "exact", effect.is_exact);
 }
 
 static void reply_offsets(struct rest_call *call)
@@ -42,6 +58,7 @@ static void reply_offsets(struct rest_call *call)
         json_out_count(out, "oldOffset", partition->committed);
         json_out_int(out, "newOffset", partition->offset);
         json_out_int(out, "endOffset", partition->found[RESET_END]);
+        put_effect(out, reset->groups.list.items, partition);
         json_out_end(out);
     }
     json_out_end(out);
@@ -147,7 +164,7 @@ static void look_up_offsets(struct rest_call *call)
     call->timeout_ms = REST_TIMEOUT_MS; /* A search by time may have to read the remote store. */
     for (enum reset_lookup kind = RESET_START; kind < RESET_LOOKUPS; kind++) {
         int64_t timestamp;
-        if (reset_needs(&reset->plan, kind, &timestamp) || kind == RESET_END) /* The reply shows the end. */
+        if (reset_needs(&reset->plan, kind, &timestamp) || kind != RESET_BY_TIME) /* The reply needs both. */
             look_up(call, &reset->lookups[kind], timestamp);
     }
     rest_then(call, on_looked_up);
@@ -161,10 +178,10 @@ static int32_t index_at(struct rest_call *call, const struct reset_call *reset, 
                                    (struct rest_range){0, INT32_MAX, 0});
 }
 
-static void add_partition(struct reset_call *reset, struct topic_partition_id id)
+static struct reset_partition *add_partition(struct reset_call *reset, struct topic_partition_id id)
 {
     const struct described_group *group = reset->groups.list.items;
-    reset_add(&reset->plan, id, group_committed_offset(group, id.topic, id.index));
+    return reset_add(&reset->plan, id, group_committed_offset(group, id.topic, id.index));
 }
 
 static void choose_of_topic(struct rest_call *call, struct reset_call *reset)
@@ -186,6 +203,33 @@ static void choose_of_topic(struct rest_call *call, struct reset_call *reset)
     for (int32_t i = 0; i < topic->partition_count; i++)
         if (chosen[i] || !reset->indexes)
             add_partition(reset, (struct topic_partition_id){reset->topic, i});
+}
+
+static void choose_listed(struct rest_call *call, struct reset_call *reset)
+{
+    for (size_t i = 0; i < json_array_size(reset->offsets) && !call->ended; i++) {
+        json_t *item = json_array_get(reset->offsets, i);
+        rest_allow_members(call, item, "topic,partition,offset");
+        struct str topic = rest_member_str(call, item, "topic", true);
+        int64_t index = rest_member_int(call, item, "partition", (struct rest_range){0, INT32_MAX, -1});
+        int64_t offset = rest_member_int(call, item, "offset", (struct rest_range){0, INT64_MAX, -1});
+        if (index < 0 || offset < 0)
+            rest_fail(call, 400, "INVALID_REQUEST", "each of offsets needs a topic, partition and offset");
+        if (call->ended || !rest_authorize(call, ACL_DESCRIBE, ACL_TOPIC, topic))
+            return;
+
+        if (!topic_partition(image_topic(call->admin->view->image, topic), (int32_t)index))
+            rest_fail(call, 404, "UNKNOWN_TOPIC_OR_PARTITION", "there is no partition %.*s-%d",
+                      STR_ARG(topic), (int32_t)index);
+        add_partition(reset, (struct topic_partition_id){topic, (int32_t)index})->value = offset;
+    }
+
+    sort_array(&reset->plan.partitions, compare_partition_ids);
+    const struct reset_partition *all = reset->plan.partitions.items;
+    for (size_t i = 1; i < reset->plan.partitions.count; i++)
+        if (compare_partition_ids(&all[i - 1], &all[i]) == 0)
+            rest_fail(call, 400, "INVALID_REQUEST", "offsets names %.*s-%d twice", STR_ARG(all[i].id.topic),
+                      all[i].id.index);
 }
 
 static void choose_committed(struct rest_call *call, struct reset_call *reset,
@@ -224,6 +268,8 @@ static void choose_partitions(struct rest_call *call)
 
     if (group->members.count)
         fail_active(call);
+    else if (reset->offsets)
+        choose_listed(call, reset);
     else if (reset->topic.size >= 0)
         choose_of_topic(call, reset);
     else
@@ -260,9 +306,9 @@ static void read_target(struct rest_call *call, struct reset_call *reset)
     reset->plan.target = (enum reset_target)target;
     if (target == countof(names))
         rest_fail(call, 400, "INVALID_REQUEST", "to must be earliest, latest, offset, timestamp or shift");
-    bool needs_value = target != RESET_EARLIEST && target != RESET_LATEST;
+    bool needs_value = target != RESET_EARLIEST && target != RESET_LATEST && !reset->offsets;
     if (rest_member(call, call->body, "value", needs_value) && !needs_value)
-        rest_fail(call, 400, "INVALID_REQUEST", "earliest and latest take no value");
+        rest_fail(call, 400, "INVALID_REQUEST", "earliest, latest and offsets take no value");
     reset->plan.value = rest_member_int(
         call, call->body, "value", (struct rest_range){target == RESET_SHIFT ? INT64_MIN : 0, INT64_MAX, 0});
 }
@@ -279,11 +325,15 @@ void rest_reset_offsets(struct rest_call *call)
     struct reset_call *reset = call->state = arena_zalloc(&call->arena, sizeof *reset);
     call->on_free = free_reset;
     rest_allow_parameters(call, "");
-    rest_allow_members(call, call->body, "to,value,topic,partitions,dryRun");
+    rest_allow_members(call, call->body, "to,value,topic,partitions,offsets,dryRun");
+    reset->offsets = rest_member_array(call, call->body, "offsets", GROUP_OFFSETS_MAX);
     read_target(call, reset);
     reset->dry_run = rest_member_bool(call, call->body, "dryRun", false);
     reset->indexes = rest_member(call, call->body, "partitions", false);
     reset->topic = rest_member_str(call, call->body, "topic", reset->indexes != NULL);
+    if (reset->offsets && (reset->plan.target != RESET_OFFSET || reset->topic.size >= 0))
+        rest_fail(call, 400, "INVALID_REQUEST",
+                  "with offsets, to must be offset, and topic must be left out");
     if (reset->indexes && json_array_size(reset->indexes) == 0)
         rest_fail(call, 400, "INVALID_REQUEST", "partitions must be an array of at least one number");
     for (size_t i = 0; i < json_array_size(reset->indexes); i++)
