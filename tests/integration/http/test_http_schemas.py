@@ -243,7 +243,7 @@ def test_subjects_are_registered_listed_checked_and_deleted(api: Api) -> None:
     assert api.get("/v1/subjects?topic=box&latest=true") == {
         "subjects": [{"name": "box-value", "latest": {**registered, "type": "AVRO"}}], "total": 1}
     assert api.get("/v1/subjects?contains=BOX&offset=1&limit=1") == {"subjects": [{"name": "box-value"}], "total": 2}
-    assert api.get(f"/v1/subjects?schemaId={latest['id']}")["subjects"] == [{"name": "box-value"}]
+    assert api.get(f"/v1/subjects?schemaId={latest['id']}")["subjects"] == [{"name": "box-value", "version": 2}]
 
     assert error(api, "DELETE", "/v1/subjects/a%2Fb") == (409, "REFERENCE_EXISTS")
     assert error(api, "DELETE", "/v1/subjects/box-value?permanent=true") == (409, "NOT_SOFT_DELETED")

@@ -1,8 +1,9 @@
-// The dialogs that reset a group's offsets and delete it.
+// The dialogs that set up a group, reset its offsets and delete it.
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { plural, sum, whole } from "../lib/format.js";
 import { navigate } from "../lib/router.js";
+import { loadOnce } from "../lib/watch.js";
 import { openDialog } from "../ui/dialog.js";
 import { field, fieldRow, input, optionalNumber, select } from "../ui/form.js";
 import { table } from "../ui/table.js";
@@ -12,6 +13,7 @@ import { chosenPartitions, partitionsField } from "./topics.js";
 /** @type {[Api.OffsetReset["to"], string][]} */
 const TARGETS = [["earliest", "Earliest"], ["latest", "Latest"], ["timestamp", "A time"], ["offset", "An offset"], ["shift", "Shift by"]];
 const PREVIEW_ROWS_MAX = 500;
+const SUGGESTIONS_MAX = 1000;
 
 /** @param {string | undefined} to */
 function valueField(to) {
@@ -25,11 +27,11 @@ function valueField(to) {
 
 /** @param {Api.Routes["POST /v1/groups/{group}/reset-offsets"]["response"]} result */
 function resetPreview({ partitions }) {
-    const moves = partitions.map(row => row.newOffset - (row.oldOffset ?? row.newOffset));
-    const again = sum(moves, move => Math.max(0, -move)) ?? 0;
-    const skipped = sum(moves, move => Math.max(0, move)) ?? 0;
+    const bound = partitions.every(row => row.exact) ? "" : "up to ";
+    const repeated = sum(partitions, row => row.repeated) ?? 0;
+    const skipped = sum(partitions, row => row.skipped);
     return [
-        h("strong", null, `The group would read ${plural(again, "record")} again and skip ${whole(skipped)}`),
+        h("strong", null, `The group would read ${bound}${plural(repeated, "record")} again and skip ${bound}${whole(skipped)}`),
         table({
             label: "Preview", rows: partitions.slice(0, PREVIEW_ROWS_MAX), key: row => `${row.topic} ${row.partition}`,
             columns: [
@@ -43,33 +45,61 @@ function resetPreview({ partitions }) {
     ];
 }
 
-/** @param {Api.Group} group */
+/** @param {string[]} own The topics in which the group has offsets. Any other can be named too. */
+function topicField(own) {
+    const others = loadOnce("GET /v1/topics", { limit: SUGGESTIONS_MAX }).data?.topics.map(topic => topic.name) ?? [];
+    return field("Topic", [
+        input("topic", { list: "reset-topics", required: !own.length, placeholder: own.length ? "All of the group" : null }),
+        h("datalist", { id: "reset-topics" }, [...new Set([...own, ...others])].map(value => h("option", { key: value, value }))),
+    ]);
+}
+
+/** @param {Pick<Api.Group, "id" | "members" | "partitions">} group */
 export function resetOffsets({ id, members, partitions }) {
-    const topics = [...new Set(partitions.map(row => row.topic))];
-    /** @type {(values: Record<string, string>, dryRun: boolean) => Promise<Parameters<typeof resetPreview>[0]>} */
-    const send = (values, dryRun) => call("POST /v1/groups/{group}/reset-offsets", {
-        params: { group: id },
-        body: {
-            to: /** @type {Api.OffsetReset["to"]} */ (values.to),
-            value: values.time ? new Date(values.time).getTime() : optionalNumber(values.value),
-            topic: values.topic || undefined,
-            partitions: chosenPartitions(values),
-            dryRun,
-        },
-    });
+    const topics = [...new Set(partitions.filter(row => row.committedOffset !== null).map(row => row.topic))];
+    const send = (/** @type {Api.OffsetReset} */ body) => call("POST /v1/groups/{group}/reset-offsets", { params: { group: id }, body });
+    /** @type {NonNullable<Api.OffsetReset["offsets"]>} The previewed offsets are applied, since the topic may have grown meanwhile. */
+    let offsets = [];
+
     openDialog({
         title: `Reset offsets of ${id}`,
         action: "Reset offsets",
         danger: true,
         body: values => [
             members.length > 0 && notice("warn", `The group has ${plural(members.length, "member")}. Stop its consumers before you reset its offsets.`),
-            fieldRow(
-                field("Topic", select("topic", [["", "All topics"], ...topics.map(topic => /** @type {[string, string]} */ ([topic, topic]))])),
-                values.topic && partitionsField()),
+            fieldRow(topicField(topics), values.topic?.trim() && partitionsField()),
             fieldRow(field("Reset to", select("to", TARGETS)), valueField(values.to)),
         ],
-        preview: async values => resetPreview(await send(values, true)),
-        submit: async values => `Reset the offsets of ${plural((await send(values, false)).partitions.length, "partition")}`,
+        preview: async values => {
+            const result = await send({
+                to: /** @type {Api.OffsetReset["to"]} */ (values.to),
+                value: values.time ? new Date(values.time).getTime() : optionalNumber(values.value),
+                topic: values.topic.trim() || undefined,
+                partitions: chosenPartitions(values),
+                dryRun: true,
+            });
+            offsets = result.partitions.map(({ topic, partition, newOffset }) => ({ topic, partition, offset: newOffset }));
+            return resetPreview(result);
+        },
+        submit: async () => {
+            const result = await send({ to: "offset", offsets });
+            const summary = `Reset the offsets of ${plural(offsets.length, "partition")}`;
+            const moved = result.partitions.filter((row, index) => row.newOffset !== offsets[index].offset).length;
+            const detail = h("p", null, `In ${plural(moved, "partition")}, the previewed offset is no longer in the log. The nearest one was set.`);
+            return moved ? { tone: "warn", summary: `${summary}.`, detail } : summary;
+        },
+    });
+}
+
+export function setUpGroup() {
+    openDialog({
+        title: "Set up a group",
+        action: "Open",
+        body: () => field("Group id", input("id", { required: true, pattern: ".*\\S.*" }), "Its configs and offsets can be set before its first consumer starts."),
+        submit: async ({ id }) => {
+            navigate(["groups", id.trim()]);
+            return `Opened group ${id.trim()}`;
+        },
     });
 }
 

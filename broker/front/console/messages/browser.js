@@ -6,24 +6,26 @@ import { h } from "../lib/dom.js";
 import { bytes, exactTime, plural, whole } from "../lib/format.js";
 import { param, setParams } from "../lib/router.js";
 import { redraw } from "../lib/redraw.js";
-import { viewState } from "../lib/watch.js";
-import { schemaLabel, topicSubjects } from "../schemas/topic.js";
+import { viewState, watch } from "../lib/watch.js";
+import { schemaLabel } from "../schemas/topic.js";
 import { field, input, optionalNumber, readForm, select } from "../ui/form.js";
 import { icon } from "../ui/icons.js";
-import { cairnCommand } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
-import { button, empty, errorNotice, meter, muted, notice, status } from "../ui/widgets.js";
+import { button, errorNotice, meter, muted, notice, status } from "../ui/widgets.js";
 import { keySummary, typeLabel } from "./decoded.js";
+import { isFiltered, missingRecordNotice, noRecords, unstableCount } from "./nothing.js";
 import { payloadPreview } from "./payload.js";
 import { recordDetail } from "./record.js";
+import { hasSchema, schemaUse } from "./schema_use.js";
 import { Search, TAIL_RECORDS, recordId } from "./search.js";
+import { transactionLabel, watchTransactions } from "./transactions.js";
 
 /** @type {[string, string][]} */
 const STARTS = [["", "Newest first"], ["oldest", "Oldest first"], ["offset", "From offset"], ["time", "From time"], ["live", "Live tail"]];
 /** @type {[string, string][]} */
 const ISOLATIONS = [["", "Committed"], ["all", "All"]];
 /** @type {[string, string][]} */
-const MATCHES = [["", "Decoded"], ["stored", "Stored"]];
+const MATCHES = [["decoded", "Decoded"], ["stored", "Stored"]];
 
 let searches = 0;
 
@@ -31,13 +33,6 @@ let searches = 0;
 export function searchAgain() {
     searches++;
     redraw();
-}
-
-/** @param {string} topic Its subjects may have any name, so a record that has decoded also shows that it has schemas. */
-function schemaUse(topic) {
-    const use = viewState(`schemas of ${topic}`, () => ({ isUsed: false }));
-    use.isUsed ||= topicSubjects(topic).names.length > 0;
-    return use;
 }
 
 /**
@@ -66,10 +61,28 @@ function localTime(ms) {
 }
 
 /** @param {HTMLFormElement} form */
-function submit(form) {
+function applyForm(form) {
     const { time, text, ...values } = readForm(form); // A control named "contains" would hide the form's method.
-    setParams({ offset: null, open: null, ...values, contains: text, time: time && new Date(time).getTime() });
+    setParams({ offset: null, ...values, contains: text, time: time && new Date(time).getTime() });
+}
+
+/** @param {HTMLFormElement} form */
+function submit(form) {
+    applyForm(form);
+    setParams({ open: null });
     searchAgain();
+}
+
+/**
+ * Downloads what the form shows, even if that has not been searched yet.
+ * @param {string} topic
+ */
+function downloadForm(topic) {
+    const form = /** @type {HTMLFormElement} */ (document.querySelector("form.search"));
+    if (form.reportValidity()) {
+        applyForm(form);
+        downloadRecords(searchParams(topic), schemaUse(topic).isUsed);
+    }
 }
 
 /**
@@ -90,31 +103,30 @@ function searchForm(partitionCount, hasSchemas) {
         field("Partition", input("partition", { type: "number", min: 0, max: partitionCount ? partitionCount - 1 : null, placeholder: "All", value: param("partition") })),
         field("Contains", input("text", { type: "search", placeholder: "Text in the key, value or headers", value: param("contains") })),
         field("Key", input("key", { placeholder: "Exact key", value: param("key") })),
-        hasSchemas && field("Match", select("match", MATCHES, { value: param("match"), onchange })),
+        hasSchemas && field("Match", select("match", MATCHES, { value: param("match") || "decoded", onchange })),
         field("Header", input("header", { placeholder: "name=value", value: param("header") })),
         field("Transactions", select("transactions", ISOLATIONS, { value: param("transactions"), onchange })),
         h("button", { type: "submit" }, "Search"));
 }
 
-function isFiltered() {
-    return Boolean(param("contains") || param("key") || param("header"));
-}
-
 /** @param {Search} search */
-function sendBackButton({ params, records }) {
+function sendBackButton({ params, shown: records }) {
     return records.some(isDeadLetter) && button(`Send ${whole(records.length)} back`, () => sendBack(params.topic, records), "small");
 }
 
 /**
  * @param {Search} search
- * @param {boolean} hasSchemas
+ * @param {Api.Topic | null} topic
  */
-function progress(search, hasSchemas) {
+function progress(search, topic) {
     const { running, records, scannedRecords, remainingRecords, cursor } = search;
     const toggle = () => running ? search.stop() : search.run();
+    const unstable = unstableCount(topic);
+    const hidden = unstable > 0 && muted(`An open transaction hides up to ${plural(unstable, "record")}`);
     if (search.live) {
         return h("div.toolbar.progress", null,
-            running ? status("Live", "good") : status("Paused", ""), muted(`Shows the latest ${TAIL_RECORDS} messages as they arrive`),
+            running ? status("Live", "good") : status("Paused", ""),
+            muted(search.isHeld ? "Held while a record is open" : `Shows the latest ${TAIL_RECORDS} messages as they arrive`), hidden,
             h("div.actions", null, sendBackButton(search), button(running ? "Pause" : "Resume", toggle, "small")));
     }
     const total = scannedRecords + remainingRecords;
@@ -122,26 +134,11 @@ function progress(search, hasSchemas) {
     return h("div.toolbar.progress", null,
         h("strong", { role: "status" }, running ? "Searching…" : plural(records.length, "message")),
         isFiltered() && cursor !== undefined && [meter(total ? scannedRecords / total : 1), muted(scanned)],
+        hidden,
         h("div.actions", null,
             sendBackButton(search),
-            records.length > 0 && button("Download", () => downloadRecords(searchParams(search.params.topic), hasSchemas), "small"),
+            records.length > 0 && button("Download", () => downloadForm(search.params.topic), "small"),
             cursor !== null && (isFiltered() || !records.length) && button(running ? "Cancel" : "Continue", toggle, "small")));
-}
-
-/**
- * @param {string} topic
- * @param {Search} search
- */
-function noRecords(topic, search) {
-    if (search.live) {
-        return !search.error && empty("Waiting for messages", "New messages appear here as they are produced.");
-    }
-    if (search.cursor !== null) {
-        return false;
-    }
-    return isFiltered() || param("offset") || param("time") || param("partition")
-        ? empty("No message matches", "Filters are case-sensitive.")
-        : empty("The topic has no messages", "Produce one with the button above, or from a shell:", `echo hello | ${cairnCommand("produce", topic)}`);
 }
 
 /** @param {Api.Record} record */
@@ -161,12 +158,13 @@ function valuePreview({ decoded, decodedValue, value, valueSize }) {
 }
 
 /**
- * @param {string} topic
  * @param {Search} search
+ * @param {import("../lib/dom.js").View} none
  */
-function recordTable(topic, search) {
-    const open = search.kept = param("open");
-    const decodes = search.records.some(record => record.decoded ?? record.decodeError);
+function recordTable(search, none) {
+    const { shown, params: { topic } } = search;
+    const open = param("open");
+    const decodes = shown.some(record => record.decoded ?? record.decodeError);
     const onProduced = () => search.live || searchAgain();
     const toggle = (/** @type {Api.Record} */ record) => setParams({ open: recordId(record) === open ? null : recordId(record) });
     /** @type {(record: Api.Record) => import("../lib/dom.js").View} */
@@ -178,17 +176,18 @@ function recordTable(topic, search) {
     }, icon("chevron"), whole(record.offset));
     return table({
         label: "Messages",
-        rows: search.records,
+        rows: shown,
         key: recordId,
-        none: noRecords(topic, search),
+        none,
         detail: record => recordId(record) === open && recordDetail(topic, record, onProduced),
         onRowClick: toggle,
         columns: [
             { title: "Offset", cell: expander },
+            Boolean(param("transactions")) && { title: "State", cell: transactionLabel },
             { title: "Partition", kind: "number wide", cell: record => record.partition },
             { title: "Timestamp", kind: "wide", cell: record => h("time.muted", null, exactTime(record.timestamp)) },
             decodes && { title: "Type", kind: "type wide", cell: typeLabel },
-            search.records.some(record => schemaLabel(topic, record)) && { title: "Schema", kind: "wide", cell: record => schemaLabel(topic, record) },
+            shown.some(record => schemaLabel(topic, record)) && { title: "Schema", kind: "wide", cell: record => schemaLabel(topic, record) },
             { title: "Key", kind: decodes ? "clipped key decoded" : "clipped key", cell: keyPreview },
             { title: "Value", kind: "clipped value", cell: valuePreview },
         ],
@@ -196,10 +195,27 @@ function recordTable(topic, search) {
 }
 
 /**
- * @param {string} topic
- * @param {number} partitionCount 0 while it is unknown.
+ * A search that has found nothing begins again when there is a record. One with a filter would cost too much.
+ * @param {Search} search
  */
-export function messageBrowser(topic, partitionCount) {
+function awaitFirstRecord({ live, cursor, records, params }) {
+    const isEmpty = !live && cursor === null && !records.length && !isFiltered();
+    if (isEmpty && watch("GET /v1/topics/{topic}/records", { ...params, limit: 1 }).data?.records.length) {
+        searchAgain();
+    }
+}
+
+/**
+ * @param {string} topic
+ * @param {Api.Topic | null} described
+ */
+export function messageBrowser(topic, described) {
+    const schemas = schemaUse(topic);
+    const form = searchForm(described?.partitionCount ?? 0, schemas.isUsed);
+    if (!schemas.isKnown && (param("contains") || param("key"))) {
+        return h("section.card", { key: "messages" }, form, h("div.loading", { role: "status" }, "Loading…"));
+    }
+
     const params = searchParams(topic);
     const live = param("start") === "live";
     const search = viewState(`search ${searches} ${live} ${JSON.stringify(params)}`, ended => {
@@ -208,18 +224,24 @@ export function messageBrowser(topic, partitionCount) {
         void started.run();
         return started;
     });
-    const schemas = schemaUse(topic);
-    if (!schemas.isUsed && search.records.some(record => record.decodedKey?.json ?? record.decodedValue?.json)) {
+    if (!schemas.isUsed && search.records.some(hasSchema)) {
         schemas.isUsed = true;
         redraw();
     }
 
+    search.show(param("open"));
+    awaitFirstRecord(search);
+    if (param("transactions")) {
+        watchTransactions(topic, search.shown);
+    }
+
     return h("section.card", { key: "messages" },
-        searchForm(partitionCount, schemas.isUsed),
-        progress(search, schemas.isUsed),
+        form,
+        progress(search, described),
         errorNotice(search.error),
         search.unavailable.length > 0 && notice("warn", `Partition ${search.unavailable.join(", ")} could not be searched. Its leader may be down.`),
-        recordTable(topic, search),
+        missingRecordNotice(search),
+        recordTable(search, noRecords(search, described)),
         !live && search.cursor && search.records.length > 0
             && h("div.card-foot", null, button("Load more", () => search.running ?? search.run(), "small")));
 }

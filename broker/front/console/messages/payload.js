@@ -4,9 +4,17 @@ import { bytes } from "../lib/format.js";
 import { redraw } from "../lib/redraw.js";
 import { param } from "../lib/router.js";
 import { viewState } from "../lib/watch.js";
-import { card, copyButton, muted } from "../ui/widgets.js";
+import { button, card, copy, muted } from "../ui/widgets.js";
 import { decodeEscapes, isJsonWithEscapes } from "./escapes.js";
 import { jsonTree, parseJson } from "./json.js";
+
+/**
+ * @typedef {object} Payload
+ * @property {Api.RecordBytes} data
+ * @property {number} [fullSize] It is given if the data is truncated.
+ * @property {string | null} [decoded]
+ * @property {boolean} isDecodedCut
+ */
 
 const PREVIEW_LENGTH = 200;
 const PREVIEW_LEAD = 24;
@@ -120,12 +128,33 @@ function formatsOf(data, isTruncated, decoded) {
 }
 
 /**
+ * Returns null if only a part of it is there.
+ * @param {Payload} payload
+ * @param {string} format
+ */
+function wholeIn({ data, fullSize, decoded, isDecodedCut }, format) {
+    if (format === "Decoded") {
+        return isDecodedCut ? null : decoded ?? null;
+    }
+    return fullSize ? null : data;
+}
+
+/**
+ * @param {string} name
+ * @param {NonNullable<Api.RecordBytes>} data
+ */
+function copiedName(name, data) {
+    return typeof data === "string" ? name : `${name} as base64`;
+}
+
+/**
  * @param {string} title
  * @param {string} id Of the record.
- * @param {Api.RecordBytes} data
- * @param {{fullSize?: number, decoded?: string | null, nullMeans?: string}} more The size is given if the data is truncated.
+ * @param {Payload} payload
+ * @param {{readWhole: () => Promise<Payload>, nullMeans?: string}} more
  */
-export function payloadCard(title, id, data, { fullSize, decoded, nullMeans }) {
+export function payloadCard(title, id, payload, { readWhole, nullMeans }) {
+    const { data, fullSize, decoded } = payload;
     if (data === null) {
         return card({ title }, h("div.payload.mono.muted", null, nullMeans ? `null (${nullMeans})` : "null"));
     }
@@ -134,7 +163,15 @@ export function payloadCard(title, id, data, { fullSize, decoded, nullMeans }) {
         state.format = format;
         redraw();
     };
-    const copied = state.format === "Decoded" && decoded ? decoded : data;
+    const name = title.toLowerCase();
+    const copyWhole = () => copy(async () => {
+        const { format } = state;
+        const whole = wholeIn(payload, format) ?? wholeIn(await readWhole(), format);
+        if (whole === null) {
+            throw new Error(`The ${name} cannot be read whole. Use cairn consume.`);
+        }
+        return { text: typeof whole === "string" ? whole : whole.base64, what: copiedName(name, whole) };
+    });
     const kind = state.format === "Decoded" ? "json" : state.format.toLowerCase();
     return card({
         title,
@@ -142,7 +179,7 @@ export function payloadCard(title, id, data, { fullSize, decoded, nullMeans }) {
         actions: [
             h("div.segments", { role: "group", "aria-label": `${title} format` }, [...state.formats.keys()].map(format =>
                 h("button.small.quiet", { type: "button", "aria-pressed": format === state.format, onclick: choose(format) }, format))),
-            typeof copied === "string" ? copyButton(copied, title.toLowerCase()) : copyButton(copied.base64, `${title.toLowerCase()} as base64`),
+            button("Copy", copyWhole, "small", `Copy ${copiedName(name, state.format === "Decoded" ? "" : data)}`),
         ],
     }, h("div.payload.mono", { class: kind, tabindex: 0, role: "group", "aria-label": title }, state.formats.get(state.format)?.()));
 }

@@ -6,7 +6,7 @@ import { asApiError, call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { exactTime, whole } from "../lib/format.js";
 import { redraw } from "../lib/redraw.js";
-import { href } from "../lib/router.js";
+import { href, param } from "../lib/router.js";
 import { viewState } from "../lib/watch.js";
 import { schemaLink, schemaNotices } from "../schemas/topic.js";
 import { button, card, copyButton, errorNotice, facts, notice } from "../ui/widgets.js";
@@ -15,16 +15,12 @@ import { payloadCard, payloadText } from "./payload.js";
 import { recordId } from "./search.js";
 
 const FULL_FIELD_BYTES = 1048576;
+const COPIED_FIELD_BYTES = 8 * 1048576;
 
 /** @param {Api.Record} record */
 function isTruncated(record) {
     return Boolean(record.keySize || record.valueSize || record.headerCount || record.decodedKey?.jsonSize || record.decodedValue?.jsonSize
         || record.headers.some(header => header.nameSize || header.valueSize));
-}
-
-/** @param {Api.Record} record */
-function decodedTexts({ decoded, decodedKey, decodedValue }) {
-    return decoded ?? { key: decodedKey?.json, value: decodedValue?.json };
 }
 
 /** @param {Api.Record} record */
@@ -37,6 +33,31 @@ function recordFacts({ partition, offset, timestamp, decodedKey, decodedValue })
 /**
  * @param {string} topic
  * @param {Api.Record} listed
+ * @param {number} maxFieldBytes
+ */
+async function readAgain(topic, { partition, offset, timestamp }, maxFieldBytes) {
+    const { records: [record] } = await call("GET /v1/topics/{topic}/records", {
+        params: { topic, partition, from: String(offset), limit: 1, maxFieldBytes, isolation: "read_uncommitted", decode: true, schemas: true },
+    });
+    if (record?.offset !== offset || record.timestamp !== timestamp) {
+        throw new Error("The record has been deleted.");
+    }
+    return record;
+}
+
+/**
+ * @param {Api.Record} record
+ * @param {"key" | "value"} name
+ * @returns {import("./payload.js").Payload}
+ */
+function payloadOf(record, name) {
+    const [fullSize, field] = name === "key" ? [record.keySize, record.decodedKey] : [record.valueSize, record.decodedValue];
+    return { data: record[name], fullSize, decoded: record.decoded ? record.decoded[name] : field?.json, isDecodedCut: Boolean(field?.jsonSize) };
+}
+
+/**
+ * @param {string} topic
+ * @param {Api.Record} listed
  * @param {() => void} onProduced It is called when the topic has got a new record.
  */
 export function recordDetail(topic, listed, onProduced) {
@@ -44,22 +65,17 @@ export function recordDetail(topic, listed, onProduced) {
     const { partition, offset } = listed;
     const state = viewState(`record ${topic} ${id}`, () => ({ record: listed, error: /** @type {import("../lib/api.js").ApiError | null} */ (null) }));
     const { record } = state;
-    const decoded = decodedTexts(record);
+    const readWhole = (/** @type {"key" | "value"} */ name) => async () => payloadOf(await readAgain(topic, listed, COPIED_FIELD_BYTES), name);
     const loadMore = async () => {
         try {
-            const { records } = await call("GET /v1/topics/{topic}/records", {
-                params: { topic, partition, from: String(offset), limit: 1, maxFieldBytes: FULL_FIELD_BYTES, isolation: "read_uncommitted", decode: true, schemas: true },
-            });
-            if (records[0]?.offset !== offset) {
-                throw new Error("The record has been deleted.");
-            }
-            Object.assign(state, { record: records[0], error: null });
+            Object.assign(state, { record: await readAgain(topic, listed, FULL_FIELD_BYTES), error: null });
         } catch (error) {
             state.error = asApiError(error);
         }
         redraw();
     };
-    const address = location.origin + location.pathname + href(["topics", topic, "messages"], { partition, start: "offset", offset, open: id });
+    const query = { partition, start: "offset", offset, open: id, transactions: param("transactions") };
+    const address = location.origin + location.pathname + href(["topics", topic, "messages"], query);
     const nullMeans = isDeadLetter(record) && record.key === null ? "the dead letter holds no copy" : "a tombstone";
     const actions = [
         isDeadLetter(listed) && button("Send back", () => sendBack(topic, [listed]), "small"),
@@ -72,9 +88,9 @@ export function recordDetail(topic, listed, onProduced) {
             isTruncated(record) && notice("info", "This record is shown in part. ", record === listed && button("Load up to 1 MiB", loadMore, "small")),
             decodeNotice(record),
             schemaNotices(topic, record),
-            payloadCard("Value", id, record.value, { fullSize: record.valueSize, decoded: decoded.value, nullMeans })),
+            payloadCard("Value", id, payloadOf(record, "value"), { readWhole: readWhole("value"), nullMeans })),
         h("div.stack", null,
-            record.key !== null && payloadCard("Key", id, record.key, { fullSize: record.keySize, decoded: decoded.key }),
+            record.key !== null && payloadCard("Key", id, payloadOf(record, "key"), { readWhole: readWhole("key") }),
             record.headers.length > 0 && card({ title: "Headers", note: whole(record.headerCount ?? record.headers.length) },
                 h("div.mono", null, facts(record.headers.map(header => [header.name, payloadText(header.value)])))),
             card({ title: "Record", note: typeLabel(record), actions }, recordFacts(record))));

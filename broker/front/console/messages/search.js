@@ -30,8 +30,9 @@ export class Search {
     error = null;
     /** @type {AbortController | null} */
     running = null;
-    /** The id of a record that the tail keeps when it drops old ones. */
-    kept = "";
+    /** @type {Api.Record[]} These are the records as they were last drawn. */
+    shown = [];
+    isHeld = false;
 
     /**
      * @param {SearchParams} params
@@ -40,6 +41,14 @@ export class Search {
     constructor(params, live) {
         this.params = { ...params, maxFieldBytes: FIELD_BYTES, decode: true, schemas: true };
         this.live = live;
+    }
+
+    /** @param {string} open The id of the open record. A tail holds its list still for it, and goes on reading. */
+    show(open) {
+        this.isHeld = this.live && this.shown.some(record => recordId(record) === open);
+        if (!this.isHeld) {
+            this.shown = this.records;
+        }
     }
 
     /** Starts, or continues where it stopped. */
@@ -146,8 +155,7 @@ export class Search {
                     throw new Error(data.error.message);
                 }
                 if (name === "records") {
-                    this.records = [...data.records.reverse(), ...this.records]
-                        .filter((record, index) => index < TAIL_RECORDS || recordId(record) === this.kept);
+                    this.records = [...data.records.reverse(), ...this.records].slice(0, TAIL_RECORDS);
                     this.error = null;
                     this.advance(data);
                 }

@@ -1,11 +1,12 @@
 // The list of consumer groups. The node filters, sorts and pages it.
+import { setUpGroup } from "../actions/groups.js";
 import { h } from "../lib/dom.js";
 import { plural, sentence, whole } from "../lib/format.js";
 import { param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
-import { cairnCommand, groupLink, groupState, topicLink, unreachableNotice } from "../ui/kafka.js";
+import { cairnCommand, groupLink, groupState, lagCell, topicLink, unreachableNotice } from "../ui/kafka.js";
 import { PAGE_SIZE, filterBox, noMatch, pageOffset, pager, table, toolbar } from "../ui/table.js";
-import { empty, loaded, muted, pageHead } from "../ui/widgets.js";
+import { addButton, empty, loaded, muted, notice, pageHead } from "../ui/widgets.js";
 
 const TOPICS_SHOWN = 3;
 
@@ -21,21 +22,21 @@ function topicLinks({ topics }) {
  * @param {Api.Routes["GET /v1/consumer-groups"]["response"]} list
  * @param {import("../lib/dom.js").View} none
  */
-export function groupTable({ groups, total, unreachable }, none, sortable = false) {
+export function groupTable({ groups, total, unreachable, complete }, none, sortable = false) {
     return [
-        unreachableNotice(unreachable),
+        unreachableNotice(unreachable) || !complete && notice("warn", "A group coordinator is offline, so groups may be missing."),
         table({
             label: "Consumer groups",
             rows: groups,
             key: group => group.id,
-            none,
+            none: complete ? none : empty("The groups are unknown"),
             columns: [
                 { title: "Group", kind: "name", sort: sortable ? "id" : undefined, oneWay: true, cell: group => groupLink(group.id) },
                 { title: "State", cell: group => groupState(group.state) },
                 { title: "Protocol", kind: "wide", cell: group => sentence(group.type) },
                 { title: "Topics", kind: "text wide", cell: topicLinks },
                 { title: "Members", kind: "number wide", cell: group => whole(group.members) },
-                { title: "Lag", kind: "number", sort: sortable ? "-lag" : undefined, oneWay: true, cell: group => whole(group.lag) },
+                { title: "Lag", kind: "number", sort: sortable ? "-lag" : undefined, oneWay: true, cell: lagCell },
             ],
         }),
         pager(total),
@@ -47,9 +48,9 @@ export function groupsPage() {
         contains: param("q"), sort: param("sort") === "-lag" ? "-lag" : "id", offset: pageOffset(), limit: PAGE_SIZE,
     });
     return [
-        pageHead({ title: "Consumer groups" }),
+        pageHead({ title: "Consumer groups", actions: addButton("Set up a group", setUpGroup) }),
         h("section.card", null,
-            toolbar(filterBox("Filter groups"), h("div.actions", null, list.data && muted(plural(list.data.total, "group")))),
+            toolbar(filterBox("Filter groups"), h("div.actions", null, list.data?.complete && muted(plural(list.data.total, "group")))),
             loaded(list, data => groupTable(data, noMatch() ?? (!data.total
                 && empty("No consumer groups", "Start a consumer in a group:", cairnCommand("consume", "TOPIC", "--group", "my-group"))), true))),
     ];

@@ -2,7 +2,7 @@
 import { h } from "../lib/dom.js";
 import { plural, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { cairnCommand, eventList, groupLink, groupState, healthNotice, unreachableNotice } from "../ui/kafka.js";
+import { cairnCommand, eventList, groupLink, groupState, healthNotice, lagCell, lagRank, unreachableNotice } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { trafficCharts } from "../ui/traffic.js";
 import { card, empty, link, loaded, meter, pageHead, stats } from "../ui/widgets.js";
@@ -33,7 +33,7 @@ function laggingGroups() {
             columns: [
                 { title: "Group", kind: "name", cell: group => groupLink(group.id) },
                 { title: "State", cell: group => groupState(group.state) },
-                { title: "Lag", kind: "number", cell: group => [whole(group.lag), meter((group.lag ?? 0) / (groups[0].lag ?? 0))] },
+                { title: "Lag", kind: "number", cell: group => [lagCell(group), meter(Math.max(0, lagRank(group)) / lagRank(groups[0]))] },
             ],
         })));
 }

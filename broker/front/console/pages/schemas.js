@@ -2,13 +2,13 @@
 import { registerSchema } from "../actions/schemas.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, plural } from "../lib/format.js";
-import { param, setParams } from "../lib/router.js";
+import { href, param, setParams } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
 import { TYPE_NAMES } from "../schemas/text.js";
 import { isNoRegistry } from "../schemas/topic.js";
 import { optionalNumber } from "../ui/form.js";
 import { PAGE_SIZE, filterBox, noMatch, pageOffset, pager, table, toolbar } from "../ui/table.js";
-import { addButton, badge, button, empty, link, loaded, muted, pageHead } from "../ui/widgets.js";
+import { addButton, badge, button, empty, loaded, muted, pageHead } from "../ui/widgets.js";
 
 export function noRegistry() {
     return h("section.card", null, empty("No schema registry",
@@ -45,7 +45,8 @@ export function schemasPage() {
                     key: subject => subject.name,
                     none: !total && noSubjects(),
                     columns: [
-                        { title: "Subject", kind: "name", cell: ({ name }) => link(["schemas", name], name) },
+                        { title: "Subject", kind: "name", cell: ({ name, version }) => h("a", { href: href(["schemas", name], { version }) }, name) },
+                        Boolean(param("id")) && { title: "Version", kind: "number", cell: ({ version }) => version },
                         { title: "Type", cell: ({ latest }) => latest ? TYPE_NAMES[latest.type] : UNKNOWN },
                         { title: "Latest version", kind: "number", cell: ({ latest }) => latest?.version ?? UNKNOWN },
                         { title: "Latest id", kind: "number wide", cell: ({ latest }) => latest?.id ?? UNKNOWN },

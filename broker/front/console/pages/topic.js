@@ -96,7 +96,7 @@ function tabContent(name, tab, topic) {
         change: body => call("PATCH /v1/topics/{topic}/configs", { params: { topic: name }, body }),
         preview: (body, signal) => call("POST /v1/topics/{topic}/configs/preview", { params: { topic: name }, body, signal }),
     });
-    default: return messageBrowser(name, topic?.partitionCount ?? 0);
+    default: return messageBrowser(name, topic);
     }
 }
 

@@ -1,7 +1,7 @@
 // How Kafka's things look wherever they appear: replicas, states, health, events.
 import { commandLine } from "../lib/address.js";
 import { h } from "../lib/dom.js";
-import { dateTime, plural, recentTime, whole } from "../lib/format.js";
+import { UNKNOWN, dateTime, plural, recentTime, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { badge, empty, link, notice, status } from "./widgets.js";
 
@@ -50,6 +50,32 @@ export function topicHealth({ offline, underReplicated }) {
 /** @param {string} state */
 export function groupState(state) {
     return status(state, state === "Stable" ? "good" : ["Empty", "Dead"].includes(state) ? "" : "warn");
+}
+
+/** @typedef {{lagAtLeast: number | null, lagAtMost: number | null}} LagBounds */
+
+/** @param {LagBounds} bounds A consumer that has not committed yet may be anywhere in its partition. */
+export function lagText({ lagAtLeast: least, lagAtMost: most }) {
+    if (least === null) {
+        return UNKNOWN;
+    }
+    if (most === null) {
+        return `at least ${whole(least)}`;
+    }
+    if (least === most) {
+        return whole(least);
+    }
+    return least ? `${whole(least)} to ${whole(most)}` : `up to ${whole(most)}`;
+}
+
+/** @param {LagBounds & {missed: number}} row */
+export function lagCell(row) {
+    return [row.missed > 0 && [badge(`${whole(row.missed)} missed`, "bad"), " "], lagText(row)];
+}
+
+/** @param {LagBounds} bounds Returns what lags are sorted and compared by, or -1. */
+export function lagRank({ lagAtLeast, lagAtMost }) {
+    return lagAtMost ?? lagAtLeast ?? -1;
 }
 
 /** @param {{controller: number | null, brokers: number, brokersUp: number, offline: number, underReplicated: number, underMinIsr?: number, unreachable?: number[]}} cluster */

@@ -79,23 +79,42 @@ export function addButton(label, onclick) {
     return button([icon("plus"), label], onclick, "primary");
 }
 
+/** @param {string} text */
+async function writeClipboard(text) {
+    if (navigator.clipboard) {
+        return navigator.clipboard.writeText(text);
+    }
+
+    // The clipboard API needs HTTPS or a loopback address.
+    const copying = new AbortController();
+    document.addEventListener("copy", event => {
+        event.clipboardData?.setData("text/plain", text);
+        event.preventDefault();
+    }, { signal: copying.signal });
+    const isCopied = document.execCommand("copy");
+    copying.abort();
+    if (!isCopied) {
+        throw new Error("The browser has refused it.");
+    }
+}
+
+/** @param {() => Promise<{text: string, what: string}>} read */
+export async function copy(read) {
+    try {
+        const { text, what } = await read();
+        await writeClipboard(text);
+        toast(`Copied the ${what}`);
+    } catch (error) {
+        toast(`Nothing was copied. ${error instanceof Error ? error.message : ""}`, "bad");
+    }
+}
+
 /**
  * @param {string} text
  * @param {string} what
  */
 export function copyButton(text, what, label = "Copy") {
-    return button(label, async () => {
-        if (navigator.clipboard) {
-            await navigator.clipboard.writeText(text);
-        } else { // The clipboard API needs HTTPS or a loopback address.
-            document.addEventListener("copy", event => {
-                event.clipboardData?.setData("text/plain", text);
-                event.preventDefault();
-            }, { once: true });
-            document.execCommand("copy");
-        }
-        toast(`Copied the ${what}`);
-    }, "small", `Copy ${what}`);
+    return button(label, () => copy(async () => ({ text, what })), "small", `Copy ${what}`);
 }
 
 /**

@@ -100,6 +100,7 @@ struct listing {
 
     const struct rest_answer *answer;
     struct str *names; /* Of the page. */
+    int64_t *versions; /* For each name, the version that has the schema which was asked for, or -1. */
     size_t count, printed, total;
 };
 
@@ -150,6 +151,8 @@ static void print_subjects(struct rest_call *call)
 
         json_out_object(out, NULL);
         json_out_str(out, "name", name);
+        if (listing->versions[listing->printed] >= 0)
+            json_out_int(out, "version", listing->versions[listing->printed]);
         if (listing->answer)
             put_latest(call, listing->answer);
         if (call->ended)
@@ -173,12 +176,16 @@ static void on_subjects(struct rest_call *call)
         return;
 
     listing->names = arena_alloc(&call->arena, listing->limit * sizeof *listing->names);
+    listing->versions = arena_alloc(&call->arena, listing->limit * sizeof *listing->versions);
     for (size_t i = 0; i < json_array_size(names); i++) {
-        struct str name = text_of(json_array_get(names, i));
+        const json_t *item = json_array_get(names, i);
+        struct str name = json_is_object(item) ? member_text(item, "subject") : text_of(item);
         if (!str_contains_any_case(name, listing->contains) || !is_of_topic(name, listing->topic))
             continue;
-        if (listing->total++ >= listing->offset && listing->count < listing->limit)
+        if (listing->total++ >= listing->offset && listing->count < listing->limit) {
+            listing->versions[listing->count] = member_number(item, "version");
             listing->names[listing->count++] = arena_str(&call->arena, name);
+        }
     }
     json_decref(names);
     listing->answer = NULL;
@@ -200,7 +207,7 @@ static void list_subjects(struct rest_call *call)
 
     struct str target = STR("/subjects");
     if (id >= 0) {
-        target = arena_printf(&call->arena, "/schemas/ids/%lld/subjects", (long long)id);
+        target = arena_printf(&call->arena, "/schemas/ids/%lld/versions", (long long)id);
     } else if (!str_empty(listing->topic)) {
         struct str prefix = encoded(call, listing->topic);
         target = arena_printf(&call->arena, "/subjects?subjectPrefix=%.*s-", STR_ARG(prefix));
