@@ -62,19 +62,6 @@ void acl_rules_free(struct acl_rules *rules)
 
 /* ---- bindings ---- */
 
-/* Steps through the keys of the principals whose ACLs count for the caller. `at` begins at 0. */
-static bool next_principal(const struct acl_who *who, int *at, struct str *key)
-{
-    enum { USERS = 2 };
-    int index = (*at)++;
-
-    if (index < USERS)
-        *key = index == 0 ? who->user : STR("*");
-    else if (index < USERS + who->groups.count)
-        *key = acl_group_key(&who->groups.items[index - USERS]);
-    return index < USERS + who->groups.count;
-}
-
 static bool names_group(const struct acl *acl, bool has_digest, const struct acl_who *who)
 {
     if (!acl_principal_is_group(acl->principal))
@@ -120,35 +107,44 @@ struct verdict {
 static void weigh(const struct acl_who *who, enum acl_operation operation, const struct acl_set *set,
                   const struct acl *acl, struct verdict *verdict)
 {
-    if (!acl_covers(acl, operation) || !is_about(acl, set->has_group_digests, who))
+    bool adds_nothing = verdict->allowed && acl->permission == ACL_ALLOW;
+    if (adds_nothing || !acl_covers(acl, operation) || !is_about(acl, set->has_group_digests, who))
         return;
     verdict->denied |= acl->permission == ACL_DENY;
     verdict->allowed |= acl->permission == ACL_ALLOW;
 }
 
+static void weigh_all(const struct acl_who *who, enum acl_operation operation, struct acl_search search,
+                      struct verdict *verdict)
+{
+    for (const struct acl *acl; !verdict->denied && (acl = acl_search_next(&search));)
+        weigh(who, operation, search.set, acl, verdict);
+}
+
 static void consult_index(const struct acl_who *who, enum acl_operation operation, const struct acl_set *set,
                           struct verdict *verdict)
 {
+    const struct str users[] = {who->user, STR("*")};
     const struct str hosts[] = {who->host, STR("*")}; /* The second search also yields the subnets. */
-    struct str key;
 
-    for (int at = 0; next_principal(who, &at, &key);)
-        for (size_t i = 0; i < countof(hosts); i++) {
-            struct acl_search search = acl_set_search(set, key, hosts[i]);
-            for (const struct acl *acl; !verdict->denied && (acl = acl_search_next(&search));)
-                weigh(who, operation, set, acl, verdict);
-        }
+    for (size_t u = 0; u < countof(users); u++)
+        for (size_t h = 0; h < countof(hosts); h++)
+            weigh_all(who, operation, acl_set_search(set, users[u], hosts[h]), verdict);
+
+    /* A user may have hundreds of groups, so each gets one search for all hosts. */
+    for (int32_t i = 0; i < who->groups.count && acl_set_may_have_groups(set); i++)
+        weigh_all(who, operation, acl_set_search(set, acl_group_key(&who->groups.items[i]), STR_NULL),
+                  verdict);
 }
 
 static void consult_set(const struct acl_who *who, enum acl_operation operation, const struct acl_set *set,
                         struct verdict *verdict)
 {
-    enum { SCANNED_FOR_GROUP = 2 }; /* Scanning so many ACLs costs less than the searches for one group. */
     if (!set)
         return;
 
     verdict->found = true;
-    if (set->index && set->list.count > (size_t)who->groups.count * SCANNED_FOR_GROUP)
+    if (set->index && set->list.count > (size_t)who->groups.count)
         consult_index(who, operation, set, verdict);
     else
         for (size_t i = 0; i < set->list.count && !verdict->denied; i++)
@@ -254,11 +250,11 @@ bool acl_may_somewhere(const struct acl_who *who, enum acl_operation operation, 
                allows_any(who, operation, resource, &sets[ACL_PREFIXED], false);
 
     /* A DENY that covers an ALLOW's own pattern covers all narrower ones, so those need no look. */
-    struct str key;
-    for (int at = 0; next_principal(who, &at, &key);)
-        if (own_acls_allow_any(who, operation, resource, key))
+    for (int32_t i = 0; i < who->groups.count; i++)
+        if (own_acls_allow_any(who, operation, resource, acl_group_key(&who->groups.items[i])))
             return true;
-    return false;
+    return own_acls_allow_any(who, operation, resource, who->user) ||
+           own_acls_allow_any(who, operation, resource, STR("*"));
 }
 
 int32_t acl_operations_on(enum acl_resource resource)

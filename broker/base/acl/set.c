@@ -18,6 +18,7 @@ struct acl_rings {
 
 struct acl_index {
     struct acl_rings rings[RING_KINDS];
+    int32_t group_acl_count;
 };
 
 /* ---- the index ---- */
@@ -57,6 +58,8 @@ static void set_first(struct acl_rings *rings, int64_t hash, int32_t at)
 
 static void link_at(struct acl_set *set, int32_t at)
 {
+    set->index->group_acl_count += acl_principal_is_group(set->list.items[at].principal);
+
     for (enum ring_kind kind = BY_NAME; kind < RING_KINDS; kind++) {
         struct acl_rings *rings = &set->index->rings[kind];
         if (rings->links.count == (size_t)at)
@@ -78,6 +81,8 @@ static void link_at(struct acl_set *set, int32_t at)
 
 static void unlink_at(struct acl_set *set, int32_t at)
 {
+    set->index->group_acl_count -= acl_principal_is_group(set->list.items[at].principal);
+
     for (enum ring_kind kind = BY_NAME; kind < RING_KINDS; kind++) {
         struct acl_rings *rings = &set->index->rings[kind];
         struct acl_link *links = rings->links.items;
@@ -104,6 +109,11 @@ static void drop_index(struct acl_set *set)
 }
 
 /* ---- searching ---- */
+
+bool acl_set_may_have_groups(const struct acl_set *set)
+{
+    return !set->index || set->index->group_acl_count > 0;
+}
 
 struct acl_search acl_set_search(const struct acl_set *set, struct str key, struct str host)
 {

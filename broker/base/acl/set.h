@@ -23,6 +23,7 @@ struct acl_set *acl_set_copy(const struct acl_set *set);
 void acl_set_unref(struct acl_set *set);
 
 bool acl_set_has(const struct acl_set *set, const struct acl *acl);
+bool acl_set_may_have_groups(const struct acl_set *set); /* false: none of its ACLs is for a group. */
 /* The set must have one reference, and must not have the ACL. Its texts are copied. */
 void acl_set_add(struct acl_set *set, const struct acl *acl);
 /* The set must have one reference and the ACL. In a large set, the last ACL takes its place. */
