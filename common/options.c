@@ -516,7 +516,7 @@ const struct option broker_options[] = {
     {.name = "sasl.oauthbearer.sub.claim.name", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "sub", .per_listener = true,
      .doc = "The claim that names a token's principal."},
     {.name = "sasl.oauthbearer.groups.claim.name", .type = OPTION_STRING, .scope = OPTION_STATIC, .per_listener = true,
-     .doc = "The claim with a token's groups, for ACLs with Group:NAME: a name, or a path such as $.realm_access.roles."},
+     .doc = "The claim with a token's groups, for ACLs with Group:NAME: a name, a path such as $.realm_access.roles, or none."},
     {.name = "sasl.oauthbearer.scope.claim.name", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "scope", .per_listener = true,
      .doc = "The claim that lists a token's scopes. They are checked for their form and grant nothing."},
     {.name = "sasl.oauthbearer.clock.skew.seconds", .type = OPTION_INT, .scope = OPTION_STATIC, .value = "30", .per_listener = true,

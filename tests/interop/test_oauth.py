@@ -138,7 +138,7 @@ def test_librdkafka_produces_and_consumes_under_acls(cluster, issuer):
 def test_the_acls_of_groups_hold_for_both_clients(keys, tmp_path):
     key = keys["p256"]
     with IdentityProvider(key) as provider, pytest.MonkeyPatch.context() as patch, contextlib.ExitStack() as stack:
-        patch.setenv("JAVA_TOOL_OPTIONS", ALLOWED_URLS + provider.token_url)
+        patch.setenv("JAVA_TOOL_OPTIONS", f"{ALLOWED_URLS}{provider.token_url},{provider.jwks_url}")
         jvm = stack.enter_context(contextlib.closing(Jvm()))
         cluster = Cluster(nodes=1, **PATIENT)
         stack.callback(cluster.end, False)

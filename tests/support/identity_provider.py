@@ -89,6 +89,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         provider.running.wait()
         data = json.dumps(body).encode()
         self.send_response(provider.status or status)
+        self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(data)))
         self.end_headers()
         self.wfile.write(data)

@@ -50,7 +50,8 @@ def start_node(node, binary=None):
 def start_with_groups(cluster, provider):
     """With ACLs and the claim "groups". ANONYMOUS is a super user, for the PLAINTEXT listener."""
     cluster.settings.update({
-        **validator_settings("client", provider.jwks_url), **validator_settings("bare", provider.jwks_url), OWN + GROUPS_CLAIM: "groups",
+        **validator_settings("client", provider.jwks_url), **validator_settings("bare", provider.jwks_url), GROUPS_CLAIM: "groups",
+        "listener.name.bare." + GROUPS_CLAIM: "none",
         "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CLIENT:SASL_PLAINTEXT,BARE:SASL_PLAINTEXT",
         "inter.broker.listener.name": "PLAINTEXT", "authorizer.class.name": AUTHORIZER["authorizer_class_name"],
         "super.users": "User:ANONYMOUS", "admin.access": "full", "offsets.topic.num.partitions": 1,

@@ -122,7 +122,7 @@ static const struct native_guard {
     {"sasl.kerberos.principal.to.local.rules", "DEFAULT"},
     {"sasl.oauthbearer.expected.audience", ""},
     {"sasl.oauthbearer.expected.issuer", ""},
-    {"sasl.oauthbearer.groups.claim.name", ""},
+    {"sasl.oauthbearer.groups.claim.name", "none"},
     {"sasl.oauthbearer.sub.claim.name", "sub"},
     {"security.inter.broker.protocol", "PLAINTEXT"},
     {"ssl.cipher.suites", ""},

@@ -428,7 +428,8 @@ static enum err open_groups(const struct sasl_provider_args *args, struct oauth_
     const struct strimzi_rules *strimzi = server->strimzi ? &server->strimzi->rules : NULL;
     bool checks_both =
         strimzi ? strimzi->issuer && strimzi->audience : server->rules.issuer && server->rules.audiences;
-    if (!text)
+    /* A node that merely lacks the line may have lost it, and is refused; see metadata/client_auth.h. */
+    if (!text || str_is_any_case(str_of(text), "none"))
         return OK;
 
     if (!checks_both) {

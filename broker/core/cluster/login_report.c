@@ -18,7 +18,7 @@ struct login_config {
 static const struct login_config sasl_configs[] = {
     {"sasl.kerberos.principal.to.local.rules", "DEFAULT", "gssapi", NULL},
     {"sasl.oauthbearer.sub.claim.name", "sub", "oauthbearer", NULL},
-    {"sasl.oauthbearer.groups.claim.name", "", "oauthbearer", NULL},
+    {"sasl.oauthbearer.groups.claim.name", "none", "oauthbearer", NULL},
     {"sasl.oauthbearer.expected.issuer", "", "oauthbearer", "sasl.oauthbearer.allow.unverified.issuer"},
     {"sasl.oauthbearer.expected.audience", "", "oauthbearer", "sasl.oauthbearer.allow.unverified.audience"},
 };

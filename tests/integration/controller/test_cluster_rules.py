@@ -390,7 +390,7 @@ def test_a_controller_that_loses_ssl_client_auth_does_not_start(clusters, tmp_pa
     ("ssl.principal.mapping.rules", "RULE:^CN=(.*)$/$1/", "DEFAULT"),
     ("sasl.kerberos.principal.to.local.rules", "RULE:[1:$1]", "DEFAULT"),
     ("sasl.oauthbearer.sub.claim.name", "email", "sub"),
-    ("sasl.oauthbearer.groups.claim.name", "groups", "")])
+    ("sasl.oauthbearer.groups.claim.name", "groups", "none")])
 def test_a_broker_that_loses_a_principal_rule_opens_no_listener(clusters, tmp_path, config, value, default):
     cluster = clusters(start=False, **LOGINS, **PATIENT)
     certificates = Certificates(tmp_path, cluster)

@@ -293,6 +293,7 @@ def test_an_older_controller_lifts_no_deny_of_a_connection_from_before_the_rollb
     banned, earlier = connect(new, BANNED), session(new, BANNED)
     cluster.allow_rollback()
 
+    del cluster.settings["listener.name.bare." + GROUPS_CLAIM], cluster.settings[GROUPS_CLAIM]
     for node in cluster.nodes[2], cluster.nodes[3]:
         assert node.stop() == 0
         start_node(node, OTHER)

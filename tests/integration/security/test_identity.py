@@ -24,7 +24,7 @@ from support.http_api import SASL_PORT, Api, allow, basic, start_secured, start_
 from support.listener_tools import Connection
 from support.schemas import uvarint
 
-ACT_AS, REFUSED, WANTS_CHALLENGE, PROOF = 31006, 31, 100, 101
+ACT_AS, REFUSED, WANTS_CHALLENGE, PROOF, GROUPS = 31006, 31, 100, 101, 102
 ACLS = {"authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super_users": "User:ANONYMOUS;User:node1;User:node2;User:admin"}
 OTHER = os.environ.get("OTHER", "")
@@ -59,15 +59,16 @@ class Client(Connection):
         super().__init__(node, SASL_PORT)
         assert self.logs_in(user, user)
 
-    def send(self, user: bytes, tag: int, value: bytes) -> bytes:
-        tags = bytes([1, tag, len(value)]) + value if value else b"\0"
+    def send(self, user: bytes, tag: int, value: bytes, groups: bytes = b"") -> bytes:
+        fields = [bytes([number, len(data)]) + data for number, data in ((tag, value), (GROUPS, groups and compact(groups))) if data]
+        tags = bytes([len(fields)]) + b"".join(fields)
         frame = struct.pack(">hhihb", ACT_AS, 0, 1, -1, 0) + compact(user) + compact(b"127.0.0.1") + tags
         self.socket.sendall(struct.pack(">i", len(frame)) + frame)
         with self.socket.makefile("rb") as response:
             return bytes(response.read(int.from_bytes(response.read(4), "big"))[5:])
 
-    def act_as(self, user: bytes = b"admin", proof: bytes = b"") -> int:
-        return int.from_bytes(self.send(user, PROOF, proof and compact(proof))[:2], "big")
+    def act_as(self, user: bytes = b"admin", proof: bytes = b"", groups: bytes = b"") -> int:
+        return int.from_bytes(self.send(user, PROOF, proof and compact(proof), groups)[:2], "big")
 
     def message(self, broker: int = 1) -> bytes:
         """What a node signs to act as admin."""
@@ -156,6 +157,10 @@ def test_a_signature_counts_once_for_its_connection_and_while_its_node_is_regist
     assert client.act_as(proof=key.prove(9, client.message(broker=2))) == REFUSED
     assert [client.act_as(proof=proof), client.act_as(proof=proof)] == [0, REFUSED]
 
+    client, groups = Client(node), b"a" * 16 + b"b" * 16
+    proof = key.prove(9, b"Groups 32 " + groups + client.message())
+    assert [client.act_as(proof=proof, groups=sent) for sent in (b"", groups[:16], groups)] == [REFUSED, REFUSED, 0]
+
     unregister_broker_9(node)
     wait_for(lambda: attempt() == REFUSED, "the key to be refused")
 
@@ -168,6 +173,7 @@ def test_beside_an_older_broker_the_audit_log_names_both_principals(clusters: An
 
     assert not controller.call("broker_heartbeat", 0, broker_id=9, broker_epoch=epoch, current_metadata_offset=epoch)["is_fenced"]
     wait_for(lambda: client.act_as() == 0, "the broker to be unfenced")
+    assert Client(node).act_as(groups=b"a" * 16) == REFUSED
     client.call("incremental_alter_configs", 0, resources=[
         {"resource_type": 4, "resource_name": "", "configs": [{"name": "log.retention.ms", "value": "123456789"}]}])
     assert wait_for_event(node, msg="config set", principal="User:admin")["via"] == "User:ANONYMOUS,User:eve"
