@@ -2,6 +2,7 @@
 #include "common/config.h"
 
 #include "common/address.h"
+#include "common/options_oidc.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -19,12 +20,16 @@ const struct option *broker_option_at(size_t i)
     if (i < balancer_option_count)
         return &balancer_options[i];
     i -= balancer_option_count;
+    if (i < oidc_option_count)
+        return &oidc_options[i];
+    i -= oidc_option_count;
     return i < inert_option_count ? &inert_options[i] : NULL;
 }
 
 size_t broker_option_total(void)
 {
-    return broker_option_count + tier_option_count + balancer_option_count + inert_option_count;
+    return broker_option_count + tier_option_count + balancer_option_count + oidc_option_count +
+           inert_option_count;
 }
 
 static const struct option *find_option(struct str name)
@@ -300,8 +305,9 @@ static void give(struct config *config, struct str name, char *value)
     mem_free(map_put_str(&config->values, name, value));
     if (!entry) /* Of one listener, or of a plug-in. */
         return;
-    /* An empty cleanup policy is not the default: it keeps all records. */
-    entry->given = *value || str_is(name, "log.cleanup.policy") ? value : NULL;
+    /* An empty cleanup policy is not the default: it keeps all records. An empty prefix is none. */
+    bool may_be_empty = str_is(name, "log.cleanup.policy") || str_is(name, "admin.oidc.principal.prefix");
+    entry->given = *value || may_be_empty ? value : NULL;
     entry->number = number_of(*value ? value : entry->option->value);
 }
 

@@ -21,11 +21,13 @@ struct oauth_endpoint_settings {
     int64_t connect_timeout_ms, read_timeout_ms;
     const char *token_path; /* A file with a bearer token, which is read for each request. May be NULL. */
     bool is_strimzi;        /* The user has written the options as oauth.ssl.*. */
+    bool is_oidc;           /* The user has written them as admin.oidc.ssl.*. */
     bool accepts_any_host;  /* The certificate need not have the URL's host name. */
     bool omits_accept;      /* Requests do not ask for JSON by the header Accept. */
 };
 
 struct oauth_request {
+    const char *url;           /* NULL: the endpoint's. Another has its TLS settings, and is no file. */
     const char *form;          /* The body of a POST. NULL: it is a GET. */
     const char *authorization; /* The header. May be NULL. */
 

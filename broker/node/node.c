@@ -22,6 +22,7 @@
 #include "broker/front/health/node_report.h"
 #include "broker/front/http/admin.h"
 #include "broker/front/http/metrics/metrics.h"
+#include "broker/front/http/oidc.h"
 #include "broker/front/http/routes/rest_routes.h"
 #include "broker/node/data_loop.h"
 #include "broker/node/node_metadata.h"
@@ -433,7 +434,9 @@ enum err node_create(struct env *env, const struct config *config, struct node *
         node->registry = node->remote->backups.registry = new_registry(node);
         node->tables = new_tables(node);
         node->admin = new_admin(node);
-        err = init_replicas(node, &trusted, why);
+        err = oidc_open(&node->runtime, &node->admin->oidc, why);
+        if (!err)
+            err = init_replicas(node, &trusted, why);
         if (!err)
             err = quorum_open(&node->quorum, path, why);
         if (!err)

@@ -20,7 +20,7 @@ struct oauth_endpoint {
     char *path; /* Of a file. Then the rest is not used. */
     char *url, *token_path;
     struct s3_http *http;
-    bool direct, omits_accept;
+    bool omits_accept;
     int64_t connect_timeout_ms, read_timeout_ms;
     struct s3_tls tls;
 };
@@ -68,8 +68,10 @@ static void export_stores(SSL_CTX *context, bool has_truststore, struct s3_tls *
         put_pem(&out->chain, sk_X509_value(issuers, i), NULL);
 }
 
-static enum err read_stores(const struct map *options, struct s3_tls *out, struct buf *why)
+static enum err read_stores(const struct oauth_endpoint_settings *settings, struct s3_tls *out,
+                            struct buf *why)
 {
+    const struct map *options = settings->options;
     struct config config = {0};
     struct tls *tls = NULL;
     struct str name;
@@ -83,7 +85,8 @@ static enum err read_stores(const struct map *options, struct s3_tls *out, struc
     if (tls)
         export_stores(tls->context, tls->has_truststore, out);
     if (err && config.values.count > 0)
-        buf_printf(why, " (an option in sasl.jaas.config)");
+        buf_printf(why, " (%s)",
+                   settings->is_oidc ? "with the prefix admin.oidc." : "an option in sasl.jaas.config");
     tls_free(tls);
     config_free(&config);
     return err;
@@ -102,6 +105,14 @@ static enum err open_file(const char *url, struct oauth_endpoint *endpoint, stru
     return OK;
 }
 
+static const char *ca_config_of(const struct oauth_endpoint_settings *settings)
+{
+    if (settings->is_oidc)
+        return "admin.oidc.ssl.truststore.location";
+    return settings->is_strimzi ? "the option oauth.ssl.truststore.location of sasl.jaas.config"
+                                : "the option ssl.truststore.location of sasl.jaas.config";
+}
+
 static enum err open_http(const struct oauth_endpoint_settings *settings, struct oauth_endpoint *endpoint,
                           struct buf *why)
 {
@@ -114,20 +125,17 @@ static enum err open_http(const struct oauth_endpoint_settings *settings, struct
         return ERR_INVALID;
     }
     endpoint->url = mem_copy_str(str_of(settings->url));
-    endpoint->direct = s3_url_is_loopback(&url);
     endpoint->connect_timeout_ms = settings->connect_timeout_ms;
     endpoint->read_timeout_ms = settings->read_timeout_ms;
     endpoint->token_path = mem_copy_str(str_of(settings->token_path));
     endpoint->omits_accept = settings->omits_accept;
     endpoint->tls.accepts_any_host = settings->accepts_any_host;
-    endpoint->tls.ca_config = settings->is_strimzi
-                                  ? "the option oauth.ssl.truststore.location of sasl.jaas.config"
-                                  : "the option ssl.truststore.location of sasl.jaas.config";
-    enum err err = url.tls ? read_stores(settings->options, &endpoint->tls, why) : OK;
+    endpoint->tls.ca_config = ca_config_of(settings);
+    enum err err = url.tls ? read_stores(settings, &endpoint->tls, why) : OK;
     if (err && settings->is_strimzi)
         buf_printf(why, "; Strimzi's validator reads oauth.ssl.truststore.location, .type and .password");
     if (!err)
-        err = s3_http_load("OAUTHBEARER", why);
+        err = s3_http_load(settings->is_oidc ? "single sign-on" : "OAUTHBEARER", why);
     return err ? err : s3_http_open_with(&endpoint->tls, &endpoint->http, why);
 }
 
@@ -192,6 +200,9 @@ static enum err run_http(struct oauth_endpoint *endpoint, struct oauth_request *
 {
     struct s3_pair headers[4] = {{"Cache-Control", "no-cache"}};
     size_t header_count = 1;
+    const char *url = request->url ? request->url : endpoint->url;
+    struct s3_url parsed;
+    bool is_loopback = s3_url_parse(url, &parsed) && s3_url_is_loopback(&parsed);
 
     if (!endpoint->omits_accept)
         headers[header_count++] = (struct s3_pair){"Accept", "application/json"};
@@ -204,10 +215,10 @@ static enum err run_http(struct oauth_endpoint *endpoint, struct oauth_request *
     buf_printf(&form, "%s", request->form ? request->form : "");
     const struct store_body body = s3_body_of(&form);
     struct s3_exchange exchange = {.method = request->form ? "POST" : "GET",
-                                   .url = endpoint->url,
+                                   .url = url,
                                    .headers = headers,
                                    .header_count = header_count,
-                                   .direct = endpoint->direct,
+                                   .direct = is_loopback,
                                    .timeout_ms = endpoint->read_timeout_ms,
                                    .connect_timeout_ms = endpoint->connect_timeout_ms,
                                    .text_size_max = OAUTH_RESPONSE_SIZE_MAX,

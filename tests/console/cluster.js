@@ -8,7 +8,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
-const CAIRN = resolve(process.env.CAIRN ?? "build/cairn");
+export const CAIRN = resolve(process.env.CAIRN ?? "build/cairn");
 /** Against hangs only: nothing is expected to take this long. */
 export const GUARD_MS = Number(process.env.GUARD_S ?? 120) * 1000;
 export const PASSWORDS = { admin: "admin-secret", alice: "alice-secret" };
@@ -59,7 +59,11 @@ export class Cluster {
     }
 
     spawn(args, stdio) {
-        const child = spawn(CAIRN, args.map(String), { stdio });
+        return this.adopt(spawn(CAIRN, args.map(String), { stdio }));
+    }
+
+    /** The process is killed when the cluster closes. */
+    adopt(child) {
         this.children.add(child);
         child.on("exit", () => this.children.delete(child));
         return child;

@@ -6,9 +6,10 @@ import { Cluster } from "./cluster.js";
 
 /**
  * Returns a function like `test`, whose body gets the page and the cluster. A test also fails on an uncaught
- * error in the page. `start(cleanUp)` starts the cluster that the tests of the file share.
+ * error in the page. `start(cleanUp)` starts the cluster that the tests of the file share. `pageOptions` are
+ * those of Playwright's newPage().
  */
-export function consoleTests(start) {
+export function consoleTests(start, pageOptions = {}) {
     const cleanUps = [];
     let browser;
     let cluster;
@@ -19,7 +20,7 @@ export function consoleTests(start) {
     });
     after(() => Promise.all(cleanUps.map(cleanUp => cleanUp())));
     return (name, body) => test(name, async () => {
-        const page = await openPage(browser, cluster.nodes[0].url);
+        const page = await openPage(browser, cluster.url ?? cluster.nodes[0].url, pageOptions);
         try {
             await body(page, cluster);
         } catch (error) {

@@ -1,44 +1,29 @@
 // The console behind nginx with its default settings.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { click, fill, logIn, show, submit } from "./browser.js";
-import { waitFor } from "./cluster.js";
 import { consoleTests, plainCluster, row, see } from "./fixture.js";
+import { startNginx } from "./nginx.js";
 
 const siteOf = cluster => `http://${cluster.nodes[0].host}:8080`;
 /** No node has this one in admin.advertised.url. */
 const otherSiteOf = cluster => `http://${cluster.nodes[0].host}:8081`;
 
-async function startNginx(cluster) {
-    const [one, two, three] = cluster.nodes;
-    const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(kind => `${kind}_temp_path ${kind};`).join(" ");
-    writeFileSync(join(cluster.directory, "nginx.conf"), `
-        daemon off; master_process off; pid nginx.pid; error_log nginx.log;
-        events {}
-        http {
-            access_log off; ${temporary}
-            server {
-                listen ${one.host}:8080;
-                listen ${one.host}:8081;
-                location / { proxy_pass ${one.url}; }
-                location /kafka/1/ { proxy_pass ${one.url}/; }
-                location /kafka/2/ { proxy_pass ${two.url}; }
-                location /kafka/3/ { proxy_pass ${three.url}/; include /etc/nginx/proxy_params; }
-            }
-        }`);
-
-    const child = spawn("/usr/sbin/nginx", ["-p", cluster.directory, "-c", "nginx.conf", "-e", "stderr"], { stdio: "inherit" });
-    cluster.children.add(child);
-    child.on("exit", () => cluster.children.delete(child));
-    await waitFor(() => fetch(`${siteOf(cluster)}/livez`).catch(() => null), "nginx");
+function proxyConfig({ nodes: [one, two, three] }) {
+    return `
+        server {
+            listen ${one.host}:8080;
+            listen ${one.host}:8081;
+            location / { proxy_pass ${one.url}; }
+            location /kafka/1/ { proxy_pass ${one.url}/; }
+            location /kafka/2/ { proxy_pass ${two.url}; }
+            location /kafka/3/ { proxy_pass ${three.url}/; include /etc/nginx/proxy_params; }
+        }`;
 }
 
 const test = consoleTests(async cleanUp => {
     const configs = (node, all) => ({ "admin.advertised.url": `${siteOf(all)}/kafka/${node.id}/`, "num.io.threads": 4 });
     const cluster = await plainCluster({ secure: true, configs })(cleanUp);
-    await startNginx(cluster);
+    await startNginx(cluster, proxyConfig(cluster));
     return cluster;
 });
 

@@ -102,7 +102,9 @@ static const char *printable(struct arena *arena, struct str name)
 /* An empty value is valid in Kafka, but often comes from a variable that was not set. */
 static bool is_empty_check(const char *name, const char *value)
 {
-    return !*value && (text_ends_with(name, "ssl.client.auth") || strstr(name, "sasl.oauthbearer.expected."));
+    return !*value &&
+           (text_ends_with(name, "ssl.client.auth") || strstr(name, "sasl.oauthbearer.expected.") ||
+            strcmp(name, "admin.oidc.required.claims") == 0);
 }
 
 /* If it returns true, it has replaced `reason`. A stored dynamic config is not checked: it stops no node. */

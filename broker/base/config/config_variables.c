@@ -167,10 +167,11 @@ static bool has_value(const struct draft *draft, const char *name)
 static bool may_be_empty(const struct draft *draft, struct str name)
 {
     static const char *const never[] = {
-        "listeners",   "listener.names", "listener.name", "protocol.map",     "bootstrap.servers",
-        "cluster.id",  ".dir",           "log.dirs",      ".location",        ".protocol",
-        ".mechanisms", ".protocols",     ".rules",        ".jaas.config",     ".type",
-        "client.auth", ".roles",         ".class.name",   "config.providers", ".certificates"};
+        "listeners",        "listener.names", "listener.name", "protocol.map",     "bootstrap.servers",
+        "cluster.id",       ".dir",           "log.dirs",      ".location",        ".protocol",
+        ".mechanisms",      ".protocols",     ".rules",        ".jaas.config",     ".type",
+        "client.auth",      ".roles",         ".class.name",   "config.providers", ".certificates",
+        "principal.prefix", "required.claims"};
     const struct option *option = broker_option(name);
     if (!option ||
         (option->type != OPTION_STRING && option->type != OPTION_LIST && option->type != OPTION_PASSWORD))

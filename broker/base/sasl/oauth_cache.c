@@ -1,6 +1,7 @@
 /* oauth_cache.c - see oauth_cache.h. */
 #include "broker/base/sasl/oauth_cache.h"
 
+#include "broker/base/sasl/jwt_keys.h"
 #include "broker/base/sasl/oauth_message.h"
 #include "common/backoff.h"
 #include "common/logger.h"
@@ -272,6 +273,22 @@ struct str oauth_cache_problem(const struct oauth_cache *cache)
 bool oauth_cache_is_fetching(const struct oauth_cache *cache)
 {
     return cache->is_fetching;
+}
+
+/* ---- a JWKS ---- */
+
+enum err oauth_keys_parse(struct str body, int64_t now_ms, void **value, struct buf *why)
+{
+    struct jwt_keys *keys = NULL;
+    enum err err = jwt_keys_parse(body, &keys, why);
+    (void)now_ms;
+    *value = keys;
+    return err;
+}
+
+void oauth_keys_free(void *value)
+{
+    jwt_keys_free(value);
 }
 
 /* ---- life cycle ---- */

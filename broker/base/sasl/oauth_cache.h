@@ -33,6 +33,10 @@ struct oauth_kind {
     int64_t (*refresh_after_ms)(void *owner, const void *value);
 };
 
+/* The parse() and free() of a kind whose value is a struct jwt_keys. */
+NODISCARD enum err oauth_keys_parse(struct str body, int64_t now_ms, void **value, struct buf *why);
+void oauth_keys_free(void *value);
+
 struct oauth_cache_settings {
     const struct oauth_kind *kind;
     void *owner;

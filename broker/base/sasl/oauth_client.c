@@ -271,22 +271,10 @@ static struct sasl_exchange *begin(struct sasl_provider *provider, struct env *e
 
 /* ---- opening ---- */
 
-/* As Java's URLEncoder. */
-static void put_form_value(struct buf *out, const char *text)
-{
-    for (; *text; text++) {
-        char c = *text;
-        if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strchr("-_.* ", c))
-            buf_put_u8(out, c == ' ' ? '+' : (uint8_t)c);
-        else
-            buf_printf(out, "%%%02X", (uint8_t)c);
-    }
-}
-
 static void put_value(struct buf *out, const char *text, bool encodes)
 {
     if (encodes)
-        put_form_value(out, text);
+        oauth_form_put_value(out, text);
     else
         buf_printf(out, "%s", text);
 }

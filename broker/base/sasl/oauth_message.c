@@ -110,6 +110,17 @@ bool oauth_message_put_extension(struct buf *extensions, struct str name, struct
     return true;
 }
 
+void oauth_form_put_value(struct buf *out, const char *text)
+{
+    for (; *text; text++) {
+        char c = *text;
+        if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strchr("-_.* ", c))
+            buf_put_u8(out, c == ' ' ? '+' : (uint8_t)c);
+        else
+            buf_printf(out, "%%%02X", (uint8_t)c);
+    }
+}
+
 static json_t *parse_body(struct str body)
 {
     return body.size > 0 ? json_loadb(body.data, (size_t)body.size, JSON_DECODE_INT_AS_REAL, NULL) : NULL;

@@ -24,6 +24,9 @@ void oauth_message_put(struct buf *out, struct str token, const struct buf *exte
 bool oauth_message_put_extension(struct buf *extensions, struct str name, struct str value);
 bool oauth_message_is_token(struct str token); /* Can a message carry it? */
 
+/* Appends a value of a form or a query, escaped as by Java's URLEncoder. */
+void oauth_form_put_value(struct buf *out, const char *text);
+
 /* Appends the token in the body of a successful response. */
 NODISCARD enum err oauth_response_read_token(struct str body, struct buf *token, struct buf *why);
 /* Appends the error code and description in the body of another response, if it has them. */

@@ -13,6 +13,7 @@
 #include "broker/base/sasl/oauth_cache.h"
 #include "broker/base/sasl/oauth_message.h"
 #include "broker/base/sasl/strimzi.h"
+#include "common/config.h"
 #include "common/logger.h"
 
 #include <jansson.h>
@@ -247,20 +248,6 @@ static struct sasl_exchange *begin(struct sasl_provider *provider, struct env *e
 
 /* ---- keys ---- */
 
-static enum err parse_keys(struct str body, int64_t now_ms, void **value, struct buf *why)
-{
-    struct jwt_keys *keys = NULL;
-    enum err err = jwt_keys_parse(body, &keys, why);
-    (void)now_ms;
-    *value = keys;
-    return err;
-}
-
-static void free_keys(void *value)
-{
-    jwt_keys_free(value);
-}
-
 static int64_t refresh_after_ms(void *owner, const void *value)
 {
     struct oauth_server *server = owner;
@@ -278,7 +265,7 @@ static int64_t refresh_after_ms(void *owner, const void *value)
         url_config,                                                                                   \
             "cannot fetch the JWKS, and will try again; until then only tokens of known keys can be " \
             "checked",                                                                                \
-            "fetched the JWKS after a failure", parse_keys, free_keys, refresh_after_ms               \
+            "fetched the JWKS after a failure", oauth_keys_parse, oauth_keys_free, refresh_after_ms   \
     }
 static const struct oauth_kind key_kind = KEY_KIND(OAUTH_JWKS_URL),
                                strimzi_key_kind = KEY_KIND(STRIMZI_JWKS_URL);
@@ -443,6 +430,20 @@ static enum err open_groups(const struct sasl_provider_args *args, struct oauth_
     return groups_claim_parse(OAUTH_GROUPS_CLAIM, text, &server->arena, &server->groups_claim, why);
 }
 
+/* The console's ID tokens are in browsers' histories, as a part of the URL that logs out. */
+static enum err refuse_console_audience(const struct sasl_provider_args *args, struct oauth_server *server,
+                                        struct buf *why)
+{
+    struct str client = str_of(oauth_setting(args, "admin.oidc.client.id", &server->arena));
+    const char *audiences = server->strimzi ? server->strimzi->rules.audience : server->rules.audiences;
+    if (str_empty(client) || !audiences || !list_has(audiences, client))
+        return OK;
+
+    buf_printf(why, "the expected audience is admin.oidc.client.id, so the console's ID tokens would log in "
+                    "here; give the console a client of its own at the identity provider");
+    return ERR_INVALID;
+}
+
 static void close_server(struct sasl_provider *provider)
 {
     struct oauth_server *server = container_of(provider, struct oauth_server, provider);
@@ -474,6 +475,8 @@ enum err oauth_server_open(const struct sasl_provider_args *args, struct sasl_pr
                            : HANDLER_CONFIG " is not set, and Kafka's default lets any client log in");
     if (!err)
         err = open_groups(args, server, why);
+    if (!err)
+        err = refuse_console_audience(args, server, why);
     if (err) {
         close_server(&server->provider);
         return err;

@@ -11,10 +11,18 @@ import { dialogView } from "./ui/dialog.js";
 import { icon, logo } from "./ui/icons.js";
 import { button, empty, link, notice, pageHead, status, toastView } from "./ui/widgets.js";
 
+function groupsView() {
+    const groups = session.account?.groups ?? [];
+    return groups.length > 0 && h("details", null,
+        h("summary", null, groups.length === 1 ? "Member of 1 group" : `Member of ${groups.length} groups`),
+        h("ul", { tabindex: 0, "aria-label": "Your groups" }, groups.map(group => h("li", null, group))));
+}
+
 function sideFoot() {
     const { info, unreachable, token } = session;
     return h("div.side-foot", null,
         info?.principal && info.loginRequired && h("div", null, info.principal, token && button(icon("logout"), logOut, "quiet", "Log out")),
+        groupsView(),
         h("div", null,
             unreachable ? status("Disconnected", "bad") : status(`Connected to node ${info?.node}`, "good"),
             button(icon(otherTheme()), switchTheme, "quiet", `Switch to the ${otherTheme()} theme`)));

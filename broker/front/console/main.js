@@ -1,5 +1,6 @@
 // Starts the console, and draws it whenever the URL or its state changes.
 import { patch } from "./lib/dom.js";
+import { resumeSignOn } from "./lib/oidc.js";
 import { onRedraw, redraw } from "./lib/redraw.js";
 import { href } from "./lib/router.js";
 import { keepProbing } from "./lib/session.js";
@@ -46,6 +47,7 @@ function followShortLink() {
 }
 
 applyTheme();
+resumeSignOn();
 followShortLink();
 onRedraw(draw);
 addEventListener("hashchange", onNavigation);

@@ -2,6 +2,7 @@
 #include "broker/front/http/access.h"
 
 #include "broker/front/http/catalog_errors.h"
+#include "broker/front/http/oidc.h"
 #include "broker/front/http/origin.h"
 
 static bool has_logins(const struct admin *admin)
@@ -47,6 +48,7 @@ void access_refresh(struct admin *admin)
 bool access_has_authentication(const struct admin *admin, enum http_listener http)
 {
     return admin->configured.in_cluster || admin->configured.is_uncertain ||
+           (admin->oidc && http == ADMIN_LISTENER) ||
            (access_has_https(admin, http) &&
             configured_https_client_auth(admin->view, access_listener_name(http)));
 }
@@ -101,7 +103,9 @@ enum err access_check_config(const struct config *config, struct buf *why)
     }
 
     enum err err = check_hosts(config, "admin.allowed.hosts", why);
-    return err ? err : check_hosts(config, "schema.registry.allowed.hosts", why);
+    if (!err)
+        err = check_hosts(config, "schema.registry.allowed.hosts", why);
+    return err ? err : oidc_check_config(config, why);
 }
 
 static void warn_of_password_alone(const struct admin *admin)

@@ -99,6 +99,14 @@ bool guards_is_of_type(const struct http_request *request, const char *content_t
 /* ---- session_route.c ---- */
 
 void session_answer(struct http_conn *conn); /* /v1/session */
+/* Writes the members token, principal and expiresMs. The node can issue tokens. */
+void session_put_json(const struct session *session, const struct admin *admin, struct json_out *out);
+void session_reply(struct http_conn *conn, struct json_out *out); /* Ends the open object, and sends it. */
+
+/* ---- oidc_route.c ---- */
+
+bool oidc_route_exists(struct str path);
+void oidc_route_answer(struct http_conn *conn);
 
 /* ---- catalog_tokens.c ---- */
 

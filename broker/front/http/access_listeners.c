@@ -250,6 +250,8 @@ bool access_admits_session(const struct http_conn *conn, const struct session *s
 
     if (!session_is_current(session, admin) || source->mechanism >= SASL_MECHANISMS)
         return false;
+    if (session->kind == SESSION_OIDC) /* It belongs to no listener. */
+        return true;
     if (session->kind == SESSION_CERTIFICATE)
         return has_certificate_of(conn, session_user(session));
 

@@ -7,6 +7,7 @@
 #include "broker/front/http/catalog_errors.h"
 #include "broker/front/http/consoles.h"
 #include "broker/front/http/login.h"
+#include "broker/front/http/oidc.h"
 #include "broker/front/http/openapi.h"
 #include "broker/front/http/origin.h"
 #include "messages.h"
@@ -225,6 +226,8 @@ static void admit(struct http_conn *conn)
         return;
     } else if (str_is(conn->request.path, "/v1/session")) {
         session_answer(conn);
+    } else if (oidc_route_exists(conn->request.path)) {
+        oidc_route_answer(conn);
     } else if (requires_login) {
         login_by_request(conn, on_login);
     } else {
@@ -243,7 +246,8 @@ static struct str without_proxy_path(const struct admin *admin, struct str path)
         return path;
 
     bool is_own = page_exists(path) || find_route(path) || str_is(path, "/v1/session") ||
-                  str_is(path, CATALOG_TOKENS_PATH) || rest_has_path(admin->routes, path);
+                  oidc_route_exists(path) || str_is(path, CATALOG_TOKENS_PATH) ||
+                  rest_has_path(admin->routes, path);
     return is_own ? path : (struct str){path.data + prefix.size, path.size - prefix.size};
 }
 
@@ -304,6 +308,7 @@ void admin_free(struct admin *admin)
     rest_free(&admin->rest);
     node_report_free(admin->health.report);
     logins_free(admin->logins);
+    oidc_close(admin->oidc);
     consoles_free(admin->consoles);
     survey_free(&admin->own_groups);
     survey_free(&admin->all_groups);

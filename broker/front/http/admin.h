@@ -54,6 +54,7 @@ struct admin {
     int64_t configured_offset;         /* The end of the metadata that it was read from. */
     struct client_certificates certificates;
     struct logins *logins;
+    struct oidc *oidc; /* NULL: there is no single sign-on. */
     struct consoles *consoles;
     struct http http;
     struct rest rest;

@@ -6,8 +6,8 @@
 #include "broker/base/sasl/jwt.h"
 #include "broker/base/sasl/oauth_message.h"
 #include "broker/base/sasl/provider.h"
-#include "broker/core/quorum/voter_checks.h"
 #include "broker/front/http/access.h"
+#include "broker/front/http/oidc.h"
 
 enum { LOGIN_MS_MAX = 30000, PASSWORD_MAX = HTTP_HEAD_MAX, SCRAMS = 2 };
 
@@ -56,6 +56,10 @@ struct http_login {
     bool lacks_keys;     /* A provider could not check it. */
     bool has_bad_groups;
     struct sasl_exchange *exchange;
+
+    /* A code of single sign-on. Redeeming it counts as the job. */
+    login_code_done *code_done;
+    struct oidc_outcome outcome;
 };
 
 static struct logins *logins_of(const struct admin *admin, enum http_listener http)
@@ -86,6 +90,7 @@ static void login_free(struct http_login *login)
     }
     buf_free(&login->password);
     buf_free(&login->token);
+    oidc_outcome_free(&login->outcome);
     mem_free(login);
 }
 
@@ -109,8 +114,12 @@ static void on_gone(struct http_conn *conn)
 static void finish(struct http_login *login, enum login_result result)
 {
     struct http_conn *conn = login->conn;
+    const struct session *session = result == LOGIN_OK ? &login->session : NULL;
     detach(login);
-    login->done(conn, result, result == LOGIN_OK ? &login->session : NULL);
+    if (login->code_done)
+        login->code_done(conn, result, session, &login->outcome);
+    else
+        login->done(conn, result, session);
     if (!login->has_job)
         login_free(login);
 }
@@ -423,6 +432,59 @@ static void login_by_bearer(struct http_conn *conn, struct str token, login_done
                  STR("the token is malformed, or no client listener with OAUTHBEARER admits this client"));
 }
 
+/* ---- single sign-on ---- */
+
+static void on_redeemed(void *owner, struct oidc_outcome *outcome)
+{
+    struct http_login *login = owner;
+    struct session *session = &login->session;
+    struct buf *reason = &login->outcome.reason;
+    login->outcome = *outcome;
+    login->has_job = false;
+    if (!login->admin) {
+        login_free(login);
+        return;
+    }
+
+    session_init(session, login->admin, SESSION_OIDC, buf_text(&outcome->user));
+    session_stamp(session, login->admin, 0);
+    session->groups = outcome->groups;
+    if (outcome->verdict == OIDC_ACCEPTED && !session_keeps_groups(session, login->admin))
+        buf_printf(reason, USER_GROUPS_NEED);
+
+    bool is_unavailable = outcome->verdict == OIDC_UNAVAILABLE,
+         has_failed = !is_unavailable && reason->size > 0;
+    char text[512];
+    text_join(text, sizeof text, buf_text(reason), "");
+    if (is_unavailable && server_may_complain(login->admin->server))
+        log_event(&login->admin->runtime->logger, LOG_WARN, "net", "cannot check a login by single sign-on",
+                  "peer=%s reason=\"%s\"", login->peer, text);
+    if (has_failed)
+        fail(login, "OIDC", text);
+
+    if (!login->conn)
+        login_free(login);
+    else if (!has_failed)
+        finish(login, is_unavailable ? LOGIN_UNAVAILABLE : LOGIN_OK);
+}
+
+static void on_not_begun(struct http_conn *conn, enum login_result result, const struct session *session)
+{
+    verify(!session);
+    login_reject(conn, result);
+}
+
+void login_by_code(struct http_conn *conn, const struct oidc_code *code, login_code_done *done)
+{
+    struct http_login *login = begin(conn, on_not_begun);
+    if (!login)
+        return;
+
+    login->code_done = done;
+    login->has_job = true;
+    oidc_redeem(login->admin->oidc, code, on_redeemed, login);
+}
+
 /* ---- what needs no waiting ---- */
 
 /* A signature cannot be guessed, so a token that has ended does not count against its address. */
@@ -493,79 +555,6 @@ void login_by_request(struct http_conn *conn, login_done *done)
         done(conn, LOGIN_NONE, NULL);
     else
         login_by_token(conn, value, done);
-}
-
-/* It advises only the kinds of login that this node takes. */
-static void reject_without_passwords(struct http_conn *conn, enum login_result result)
-{
-    const struct admin *admin = conn->http->owner;
-    struct buf message = {0};
-
-    buf_printf(&message, "%s; %s",
-               result == LOGIN_NONE ? "this cluster has authentication"
-                                    : "the login is not valid, or the session has ended",
-               access_password_problem(admin));
-    if (access_find_listener(admin, SASL_OAUTHBEARER))
-        buf_printf(&message, ". It takes an OAuth token (Bearer)");
-    if (access_takes_certificates(admin, access_listener_of(conn)))
-        buf_printf(&message, ". It takes a client certificate over HTTPS");
-    if (access_lacks_certificate(conn))
-        buf_printf(&message, ". A SASL listener also requires a client certificate that it trusts");
-
-    buf_put_u8(&message, 0);
-    access_fail(conn, 401, result == LOGIN_NONE ? "LOGIN_REQUIRED" : "AUTHENTICATION_FAILED",
-                (char *)message.data);
-    buf_free(&message);
-}
-
-/* A node that starts without a quorum has no metadata to check a login by, not even for /v1/doctor. */
-static void reject_unavailable(struct http_conn *conn)
-{
-    const struct admin *admin = conn->http->owner;
-    struct arena arena = {0};
-    struct str voters = voter_checks_describe(admin->quorum, false, &arena);
-    struct str why = STR("it is starting, or the identity provider is slow; try again");
-    if (voters.size > 0 && !health_has_metadata(&admin->health))
-        why = arena_printf(&arena, "it cannot start, as the metadata quorum has no leader: %.*s",
-                           STR_ARG(voters));
-
-    access_fail(conn, 503, "BROKER_NOT_AVAILABLE",
-                arena_printf(&arena, "this node cannot check the login: %.*s", STR_ARG(why)).data);
-    arena_free(&arena);
-}
-
-/* The challenge never names Basic: a browser would show its own dialog, and then send the password by itself.
- */
-void login_reject(struct http_conn *conn, enum login_result result)
-{
-    verify(result != LOGIN_OK);
-    /* Only a new handshake can bring a certificate. */
-    conn->request.keep &= !access_lacks_certificate(conn);
-    if (result == LOGIN_NONE || result == LOGIN_FAILED)
-        http_add_header(conn, "WWW-Authenticate", STR("Bearer realm=\"cairn\""));
-    else
-        http_add_header(conn, "Retry-After", STR("1"));
-
-    const struct admin *admin = conn->http->owner;
-    if ((result == LOGIN_NONE || result == LOGIN_FAILED) && health_has_metadata(&admin->health) &&
-        !access_takes_passwords(admin))
-        reject_without_passwords(conn, result);
-    else if (result == LOGIN_NONE)
-        access_fail(conn, 401, "LOGIN_REQUIRED",
-                    "this cluster has authentication; send a password (Basic), a token (Bearer) or a client "
-                    "certificate");
-    else if (result == LOGIN_FAILED && access_lacks_certificate(conn))
-        access_fail(conn, 401, "AUTHENTICATION_FAILED",
-                    "the username, password or token is not valid, or its listener also requires a client "
-                    "certificate; log in over HTTPS with one that the listener trusts");
-    else if (result == LOGIN_FAILED)
-        access_fail(conn, 401, "AUTHENTICATION_FAILED",
-                    "the username, password or token is not valid, or the session has ended; log in again");
-    else if (result == LOGIN_LIMITED)
-        access_fail(conn, 429, "TOO_MANY_REQUESTS",
-                    "too many logins have failed from this address, or are in progress; try again later");
-    else
-        reject_unavailable(conn);
 }
 
 struct logins *logins_new(void)

@@ -2,8 +2,8 @@
  * login.h - which principal sends an HTTP request.
  *
  * A password is checked against the PLAIN and SCRAM users of the client listeners, an OAuth token by their
- * OAUTHBEARER providers. As with SASL, a failure is answered late, counts against the client's address, goes
- * to the audit log, and does not reveal whether the user exists.
+ * OAUTHBEARER providers, and a code of single sign-on by oidc.h. As with SASL, a failure is answered late,
+ * counts against the client's address, goes to the audit log, and does not reveal whether the user exists.
  *
  * INVARIANTS. A login has a connection and a timer, or a running job, or all three.
  * OWNER: struct admin.
@@ -14,6 +14,8 @@
 #include "broker/front/http/session.h"
 
 struct http_conn;
+struct oidc_code;
+struct oidc_outcome;
 
 enum login_result {
     LOGIN_OK,
@@ -42,6 +44,12 @@ bool login_may_skip(const struct http_conn *conn);
 void login_by_request(struct http_conn *conn, login_done *done);
 void login_by_password(struct http_conn *conn, struct str user, struct str password, login_done *done);
 void login_by_token(struct http_conn *conn, struct str token, login_done *done); /* Of OAuth or a session. */
+
+/* The same for login_by_code(), which itself rejects a login that may not begin. `outcome` is borrowed. */
+typedef void login_code_done(struct http_conn *conn, enum login_result result, const struct session *session,
+                             const struct oidc_outcome *outcome);
+void login_by_code(struct http_conn *conn, const struct oidc_code *code, login_code_done *done);
+
 void login_reject(struct http_conn *conn, enum login_result result); /* Responds with 401, 429 or 503. */
 
 #endif

@@ -4,6 +4,7 @@
 #include "broker/base/metadata/levels.h"
 #include "broker/base/metadata/signers.h"
 #include "broker/front/http/access.h"
+#include "broker/front/http/oidc.h"
 #include "common/cursor.h"
 
 #define PREFIX "cairn2."
@@ -18,12 +19,17 @@ enum {
     SIGNATURE_SIZE = MAC_SIZE + NODE_PROOF_SIZE
 };
 
+static int64_t timeout_ms(const struct admin *admin, enum session_kind kind)
+{
+    return config_int(admin->runtime->config,
+                      kind == SESSION_OIDC ? "admin.oidc.session.timeout.ms" : "admin.session.timeout.ms");
+}
+
 bool session_init(struct session *session, const struct admin *admin, enum session_kind kind, struct str user)
 {
     const struct runtime *runtime = admin->runtime;
-    *session = (struct session){.kind = kind,
-                                .expires_ms = env_login_wall(runtime->env) +
-                                              config_int(runtime->config, "admin.session.timeout.ms")};
+    *session =
+        (struct session){.kind = kind, .expires_ms = env_login_wall(runtime->env) + timeout_ms(admin, kind)};
     if (str_empty(user) || user.size > SESSION_USER_MAX || str_has_nul(user))
         return false;
     session->user_size = user.size;
@@ -48,6 +54,8 @@ static bool put_credential(const struct session *session, const struct admin *ad
         if (text)
             buf_printf(out, "%s\n", text);
     }
+    if (session->kind == SESSION_OIDC && admin->oidc)
+        oidc_put_credential(admin->oidc, out);
     return out->size > 0;
 }
 
@@ -149,8 +157,7 @@ static bool is_signed_by_node(const struct session *session, const struct admin 
     const struct runtime *runtime = admin->runtime;
     struct node_signer signer = node_proof_signer(signature + MAC_SIZE);
     bool is_own = signer.node_id == runtime->id && uuid_eq(signer.incarnation, runtime->incarnation);
-    int64_t oldest_ms =
-        env_login_wall(runtime->env) - config_int(runtime->config, "admin.session.timeout.ms");
+    int64_t oldest_ms = env_login_wall(runtime->env) - timeout_ms(admin, session->kind);
     if (!is_own && signer_end_ms(admin->view->image, signer) < oldest_ms)
         return false;
 
@@ -205,7 +212,7 @@ static bool read_claims(struct session *session, const struct admin *admin, stru
     struct bytes digests = {cursor_take(&in, (size_t)groups_size), groups_size};
     struct user_groups groups;
 
-    bool is_well_formed = !in.bad && kind >= SESSION_SCRAM && kind <= SESSION_CERTIFICATE &&
+    bool is_well_formed = !in.bad && kind >= SESSION_SCRAM && kind <= SESSION_OIDC &&
                           needs_certificate <= 1 && (first == kind) == (groups_size == 0);
     if (!is_well_formed || !user_groups_read(digests, &groups) ||
         !session_init(session, admin, kind, (struct str){(const char *)in.at, (int32_t)(in.end - in.at)}))

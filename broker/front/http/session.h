@@ -22,7 +22,7 @@ struct admin;
 enum { SESSION_USER_MAX = 4096, SESSION_STAMP_SIZE = 32 };
 
 /* The numbers are in tokens. */
-enum session_kind { SESSION_SCRAM = 1, SESSION_PLAIN, SESSION_OAUTH, SESSION_CERTIFICATE };
+enum session_kind { SESSION_SCRAM = 1, SESSION_PLAIN, SESSION_OAUTH, SESSION_CERTIFICATE, SESSION_OIDC };
 
 struct login_source {
     uint32_t listener; /* CRC-32C of the name of the listener that took the credential. */
@@ -50,7 +50,8 @@ static inline struct user_groups session_groups(const struct session *session)
     return user_groups_of(&session->groups);
 }
 
-/* It lasts admin.session.timeout.ms. false: the name is empty, too long or contains a zero byte. */
+/* It lasts admin.session.timeout.ms, or admin.oidc.session.timeout.ms. false: the name is empty, too long or
+ * contains a zero byte. */
 bool session_init(struct session *session, const struct admin *admin, enum session_kind kind,
                   struct str user);
 /* Sets the stamp. `listener` matters for SESSION_PLAIN. false: the user has no such credential. */

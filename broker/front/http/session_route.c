@@ -14,7 +14,7 @@ static void put_principal(struct json_out *out, struct str user)
     buf_free(&text);
 }
 
-static void reply(struct http_conn *conn, struct json_out *out)
+void session_reply(struct http_conn *conn, struct json_out *out)
 {
     json_out_end(out);
     buf_put_u8(&out->text, '\n');
@@ -37,10 +37,12 @@ static void describe(struct http_conn *conn, struct str user)
         json_out_text(&out, NULL, "bearer");
     if (access_takes_certificates(admin, ADMIN_LISTENER))
         json_out_text(&out, NULL, "certificate");
+    if (admin->oidc)
+        json_out_text(&out, NULL, "oidc");
     json_out_end(&out);
     json_out_int(&out, "node", admin->runtime->id);
     consoles_put_json(admin->consoles, &out, "consoles");
-    reply(conn, &out);
+    session_reply(conn, &out);
 }
 
 static void on_identified(struct http_conn *conn, enum login_result result, const struct session *session)
@@ -51,10 +53,20 @@ static void on_identified(struct http_conn *conn, enum login_result result, cons
         describe(conn, session ? session_user(session) : STR_NULL);
 }
 
+void session_put_json(const struct session *session, const struct admin *admin, struct json_out *out)
+{
+    struct buf token = {0};
+
+    session_put_token(session, admin, &token);
+    json_out_str(out, "token", buf_text(&token));
+    put_principal(out, session_user(session));
+    json_out_int(out, "expiresMs", session->expires_ms);
+    buf_free(&token);
+}
+
 static void on_logged_in(struct http_conn *conn, enum login_result result, const struct session *session)
 {
     struct json_out out = {0};
-    struct buf token = {0};
     if (!session) {
         login_reject(conn, result);
         return;
@@ -63,13 +75,9 @@ static void on_logged_in(struct http_conn *conn, enum login_result result, const
         login_reject(conn, LOGIN_UNAVAILABLE);
         return;
     }
-    session_put_token(session, conn->http->owner, &token);
     json_out_object(&out, NULL);
-    json_out_str(&out, "token", (struct str){(char *)token.data, (int32_t)token.size});
-    put_principal(&out, session_user(session));
-    json_out_int(&out, "expiresMs", session->expires_ms);
-    reply(conn, &out);
-    buf_free(&token);
+    session_put_json(session, conn->http->owner, &out);
+    session_reply(conn, &out);
 }
 
 static struct str text_of(const json_t *value)

@@ -478,6 +478,7 @@ REASONS = {
         "cairn quorum add", "cairn quorum update", "cairn quorum remove", "request add_raft_voter", "request update_raft_voter",
         "request remove_raft_voter", "request vote", "request begin_quorum_epoch", "request end_quorum_epoch",
         "request controller_registration", "request unregister_controller"],
+    "its input is one user's claims at an identity provider": ["POST /v1/session/oidc/start", "POST /v1/session/oidc/finish"],
     "only carries another request": ["request envelope"],
     "W=growth measures a node's start": ["cairn server", "cairn kafka-server-start"],
     "W=import measures it": ["cairn import"],

@@ -2,20 +2,25 @@
 import { redraw } from "./redraw.js";
 
 /** Empty, unless a proxy serves the console under a path. */
-const PAGE_PATH = location.pathname.replace(/\/[^/]*$/, "");
-const PAGE_URL = location.origin + PAGE_PATH;
+export const PAGE_PATH = location.pathname.replace(/\/[^/]*$/, "");
+export const PAGE_URL = location.origin + PAGE_PATH;
 /** Another path of the same site may lead to another cluster, which must not get this token. */
 const TOKEN_KEY = `cairn.token${PAGE_PATH}`;
+const ACCOUNT_KEY = `cairn.account${PAGE_PATH}`;
 const PROBE_INTERVAL_MS = 2000;
 const PROBE_TIMEOUT_MS = 4000;
 /** A browser sends its client certificate to another node only with "include". */
 export const CREDENTIALS_MODE = location.protocol === "https:" ? "include" : "same-origin";
+
+/** @typedef {{groups: string[], logoutUrl: string | null}} Account What single sign-on has told of the user. */
 
 export const session = {
     /** @type {Api.Routes["GET /v1/session"]["response"] | null} */
     info: null,
     url: PAGE_URL,
     token: sessionStorage.getItem(TOKEN_KEY),
+    /** @type {Account | null} */
+    account: JSON.parse(sessionStorage.getItem(ACCOUNT_KEY) ?? "null"),
     /** @type {number | null} The node that served the page, after the console has left it. */
     failedNode: null,
     unreachable: false,
@@ -32,14 +37,20 @@ export function credentials() {
     return session.token ? { Authorization: `Bearer ${session.token}` } : {};
 }
 
-/** @param {string | null} token */
-export function setToken(token) {
+/**
+ * @param {string | null} token
+ * @param {Account | null} account
+ */
+export function setToken(token, account = null) {
     session.token = token;
+    session.account = account;
     if (token) {
         session.expired = false;
         sessionStorage.setItem(TOKEN_KEY, token);
+        sessionStorage.setItem(ACCOUNT_KEY, JSON.stringify(account));
     } else {
         sessionStorage.removeItem(TOKEN_KEY);
+        sessionStorage.removeItem(ACCOUNT_KEY);
     }
 }
 
@@ -98,17 +109,24 @@ export function probe() {
     return probing;
 }
 
-/** @param {string} token */
-export async function logIn(token) {
+/**
+ * @param {string} token
+ * @param {Account | null} account
+ */
+export async function logIn(token, account = null) {
     await probing;
-    setToken(token);
+    setToken(token, account);
     await probe();
 }
 
 export async function logOut() {
+    const logoutUrl = session.account?.logoutUrl;
     await probing;
     setToken(null);
     await probe();
+    if (logoutUrl) {
+        location.assign(logoutUrl);
+    }
 }
 
 export function keepProbing() {

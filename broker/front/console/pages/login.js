@@ -1,6 +1,7 @@
 // The login form.
 import { asApiError, call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
+import { signOn, startSignOn } from "../lib/oidc.js";
 import { redraw } from "../lib/redraw.js";
 import { logIn, session } from "../lib/session.js";
 import { viewState } from "../lib/watch.js";
@@ -16,9 +17,12 @@ async function requestToken({ username, password, token }) {
     return (await call("POST /v1/session", { body })).token;
 }
 
-/** @param {boolean} withToken */
-function fields(withToken) {
-    const mounted = (/** @type {HTMLElement} */ element) => element.focus();
+/**
+ * @param {boolean} withToken
+ * @param {boolean} takesFocus
+ */
+function fields(withToken, takesFocus) {
+    const mounted = (/** @type {HTMLElement} */ element) => takesFocus && element.focus();
     return withToken ? field("Token", input("token", { type: "password", required: true, mounted }), "An OAuth access token, or a session token") : [
         field("Username", input("username", { required: true, autocomplete: "username", mounted })),
         field("Password", input("password", { type: "password", required: true, autocomplete: "current-password" }), "Of a SCRAM or PLAIN user of this cluster"),
@@ -28,12 +32,14 @@ function fields(withToken) {
 export function loginPage() {
     const methods = session.info?.methods ?? [];
     const hasPasswords = methods.includes("password");
+    const hasSignOn = methods.includes("oidc");
     const state = viewState("login", () => {
         closeDialog(); // What it showed belongs to the session that has ended.
         return { withToken: !hasPasswords, error: /** @type {import("../lib/api.js").ApiError | null} */ (null) };
     });
     const onsubmit = async (/** @type {SubmitEvent} */ event) => {
         event.preventDefault();
+        signOn.error = null;
         try {
             await logIn(await requestToken(readForm(/** @type {HTMLFormElement} */ (event.currentTarget))));
         } catch (error) {
@@ -45,15 +51,23 @@ export function loginPage() {
         Object.assign(state, { withToken: !state.withToken, error: null });
         redraw();
     };
+    const credentialFields = () => [
+        fields(state.withToken, !hasSignOn),
+        errorNotice(state.error),
+        h("button", { type: "submit", class: !hasSignOn && "primary" }, "Log in"),
+        hasPasswords && button(state.withToken ? "Use a password" : "Use a token", switchMethod, "quiet"),
+    ];
+    const takesCredentials = !hasSignOn || hasPasswords || methods.includes("bearer");
     return [
         h("div.brand", null, logo(), "Cairn"),
         h("form.card", { onsubmit },
             h("h1", null, "Log in"),
-            session.expired && !state.error && notice("info", "Your session has ended. Log in again."),
-            fields(state.withToken),
-            errorNotice(state.error),
-            h("button.primary", { type: "submit" }, "Log in"),
-            hasPasswords && button(state.withToken ? "Use a password" : "Use a token", switchMethod, "quiet"),
-            methods.includes("certificate") && h("p.muted", null, "A client certificate in the browser logs you in too.")),
+            signOn.isResuming ? h("p.muted", { role: "status" }, "Logging in…") : [
+                session.expired && !state.error && !signOn.error && notice("info", "Your session has ended. Log in again."),
+                errorNotice(signOn.error),
+                hasSignOn && button("Log in with single sign-on", startSignOn, "primary"),
+                takesCredentials && credentialFields(),
+                methods.includes("certificate") && h("p.muted", null, "A client certificate in the browser logs you in too."),
+            ]),
     ];
 }
