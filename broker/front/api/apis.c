@@ -96,6 +96,7 @@ static void wire_families(struct apis *all, const struct api_parts *parts)
                                     .describer = parts->describer};
     all->security = (struct security_api){
         .runtime = parts->runtime, .view = parts->view, .server = parts->server, .auth = parts->auth};
+    all->security.peers = parts->peers;
     all->metadata.astray = (struct astray_producers){.runtime = parts->runtime, .server = parts->server};
 }
 

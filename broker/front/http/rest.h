@@ -156,6 +156,7 @@ void rest_reply(struct rest_call *call, int status); /* With call->out, which ma
 void rest_fail(struct rest_call *call, int status, const char *code, const char *format, ...) PRINTF(4, 5);
 /* With the status that fits a Kafka error code. `message` may be null. false: it is KE_NONE. */
 bool rest_fails_with(struct rest_call *call, int16_t error, struct str message);
+struct str rest_error_message(struct rest_call *call, int16_t error, struct str message); /* Never empty. */
 /* Sends a server-sent event whose data is call->out, and empties that. rest_reply() ends the stream. */
 void rest_send_event(struct rest_call *call, const char *name);
 size_t rest_unsent(const struct rest_call *call);

@@ -128,13 +128,38 @@ static int status_of(int16_t error)
     }
 }
 
+static const char *denied_resource(int16_t error)
+{
+    switch (error) {
+    case KE_TOPIC_AUTHORIZATION_FAILED: return "the topic";
+    case KE_GROUP_AUTHORIZATION_FAILED: return "the group";
+    case KE_CLUSTER_AUTHORIZATION_FAILED: return "the cluster";
+    case KE_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return "the transactional id";
+    default: return NULL;
+    }
+}
+
+struct str rest_error_message(struct rest_call *call, int16_t error, struct str message)
+{
+    /* Kafka's messages for denials, such as "Topic authorization failed.", only repeat the code. */
+    const char *name = kafka_error_name(error);
+    bool is_bare = str_empty(message) || str_is(message, name);
+    if (denied_resource(error) && (is_bare || str_contains_any_case(message, STR("authorization failed"))))
+        return arena_printf(&call->arena,
+                            "User:%.*s is not authorized for this operation on %s; see its ACLs",
+                            STR_ARG(call->user), denied_resource(error));
+
+    if (is_bare && error == KE_TOPIC_DELETION_DISABLED)
+        return STR("topics cannot be deleted while delete.topic.enable is false");
+    return is_bare ? arena_printf(&call->arena, "the broker responded with %s", name) : message;
+}
+
 bool rest_fails_with(struct rest_call *call, int16_t error, struct str message)
 {
-    if (error && str_empty(message))
-        rest_fail(call, status_of(error), kafka_error_name(error), "the broker responded with %s",
-                  kafka_error_name(error));
-    else if (error)
+    if (error) {
+        message = rest_error_message(call, error, message);
         rest_fail(call, status_of(error), kafka_error_name(error), "%.*s", STR_ARG(message));
+    }
     return error != KE_NONE;
 }
 

@@ -9,15 +9,21 @@
 
 #include <stdio.h>
 
-enum { METADATA_VERSION = 9, CONFIGS_VERSION = 4, OFFSETS_VERSION = 7, DIRS_VERSION = 2 };
-enum lookup_kind { LOOKUP_START, LOOKUP_KEPT, LOOKUP_END, LOOKUP_KINDS };
+enum {
+    METADATA_VERSION = 9,
+    CONFIGS_VERSION = 4,
+    OFFSETS_VERSION = 7,
+    LOCAL_OFFSETS_VERSION = 8,
+    DIRS_VERSION = 2
+};
+enum lookup_kind { LOOKUP_START, LOOKUP_KEPT, LOOKUP_LOCAL, LOOKUP_END, LOOKUP_KINDS };
 
 struct previewed_topic { /* One that keeps less after the change. */
     struct previewed_topic *next;
     const struct metadata_response_topic *metadata;
     struct retention_effect effect;
 
-    /* They are in the order of the metadata's partitions. LOOKUP_KEPT is NULL without a new retention.ms. */
+    /* They are in the order of the metadata's partitions. Those that the effect does not need are NULL. */
     struct offset_lookup *lookups[LOOKUP_KINDS];
     int64_t *sizes; /* Of the leaders' logs, by partition index; -1: not known. */
 
@@ -181,12 +187,16 @@ static int64_t timestamp_of(const struct deletion_preview *self, const struct pr
 {
     if (kind == LOOKUP_KEPT)
         return self->now_ms - topic->effect.ms;
+    if (kind == LOOKUP_LOCAL)
+        return OFFSET_LOCAL;
     return kind == LOOKUP_START ? OFFSET_EARLIEST : OFFSET_LATEST;
 }
 
 static bool lacks_lookups(const struct previewed_topic *topic, enum lookup_kind kind)
 {
-    return !topic->lookups[kind] && (kind != LOOKUP_KEPT || topic->effect.ms >= 0);
+    bool is_needless = (kind == LOOKUP_KEPT && topic->effect.ms < 0) ||
+                       (kind == LOOKUP_LOCAL && !topic->effect.drops_remote);
+    return !topic->lookups[kind] && !is_needless;
 }
 
 /* For this topic, and for all later ones that need the same timestamp. */
@@ -214,7 +224,8 @@ static void ask_offsets(struct deletion_preview *self, struct previewed_topic *f
     for (struct offset_batch *batch = offsets_plan(&query, self->arena); batch; batch = batch->next)
         add_request(self, (struct preview_request){.broker = batch->leader,
                                                    .key = API_LIST_OFFSETS,
-                                                   .version = OFFSETS_VERSION,
+                                                   .version = kind == LOOKUP_LOCAL ? LOCAL_OFFSETS_VERSION
+                                                                                   : OFFSETS_VERSION,
                                                    .request = &batch->request,
                                                    .batch = batch});
 }
@@ -352,6 +363,11 @@ static void count_partition(struct deletion_preview *self, struct previewed_topi
         else if (total && kept > start->offset && kept <= end)
             count = larger(count, (struct count){kept - start->offset, COUNT_AT_MOST});
     }
+    if (topic->lookups[LOOKUP_LOCAL]) {
+        int64_t local = topic->lookups[LOOKUP_LOCAL][number].offset;
+        if (total && local > start->offset && local <= end)
+            count = larger(count, (struct count){local - start->offset, COUNT_EXACT});
+    }
     if (topic->effect.bytes >= 0)
         count = larger(count, count_by_size(topic, start->id.index, total));
 
@@ -403,6 +419,10 @@ static void put_reasons(struct buf *text, const struct retention_effect *effect)
         buf_printf(text, "%sit keeps %s of each partition", before, size_print(effect->bytes, size));
         before = "; ";
     }
+    if (effect->drops_remote) {
+        buf_printf(text, "%sit keeps only what the brokers' disks have", before);
+        before = "; ";
+    }
     if (effect->compacts)
         buf_printf(text, "%scompaction keeps only the last record of each key", before);
     buf_printf(text, ")");
@@ -424,6 +444,31 @@ static void put_count(struct buf *text, const struct deletion_preview *self,
     put_reasons(text, &most->effect);
 }
 
+static void put_backups(struct buf *text, const struct deletion_preview *self)
+{
+    struct str name = STR_NULL;
+    int32_t count = 0;
+    int64_t records = 0;
+    for (const struct previewed_topic *topic = self->topics; topic; topic = topic->next)
+        if (topic->effect.drops_backup) {
+            name = topic->metadata->name;
+            count++;
+            records = sum_capped(records, topic->total);
+        }
+    if (count == 0)
+        return;
+
+    buf_printf(text, "%s deletes the backup of ", text->size ? ". It also" : "this change");
+    if (count == 1)
+        buf_printf(text, "topic %.*s", STR_ARG(name));
+    else
+        buf_printf(text, "%d topics", count);
+    if (str_empty(self->problem))
+        buf_printf(text, ", with %lld record%s", (long long)records, records == 1 ? "" : "s");
+    if (self->changes->resource_type == RESOURCE_BROKER)
+        buf_printf(text, ", unless another broker keeps it on");
+}
+
 static void finish(struct deletion_preview *self)
 {
     const struct previewed_topic *most = count_records(self);
@@ -434,6 +479,7 @@ static void finish(struct deletion_preview *self)
     if (!str_empty(self->problem))
         buf_printf(&text, "%s that cannot be counted: %.*s",
                    most ? ", and may delete more" : "this change may delete records", STR_ARG(self->problem));
+    put_backups(&text, self);
     if (self->table_ms > 0)
         buf_printf(&text,
                    "%s lets the topic's table drop, for good, the rows that are older than %lld milliseconds",

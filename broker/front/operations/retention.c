@@ -1,12 +1,14 @@
 /* retention.c - see retention.h. */
 #include "broker/front/operations/retention.h"
 
+#include "broker/base/metadata/backups.h"
 #include "broker/base/metadata/settings.h"
 #include "broker/base/metadata/tables.h"
 
 #include <stdlib.h>
 
 #define TIERED_KEY "remote.storage.enable"
+#define DELETE_ON_DISABLE_KEY "remote.log.delete.on.disable"
 
 enum retention_key { KEY_MS, KEY_BYTES, KEY_POLICY, KEYS };
 enum { VALUE_TEXT = 64 };
@@ -42,13 +44,22 @@ static const struct incremental_alter_configs_request_config *find_change(const 
 }
 
 static const struct incremental_alter_configs_request_config *change_of(const config_changes *changes,
-                                                                        enum retention_key key)
+                                                                        const char *topic_key)
 {
-    const char *name =
-        changes->resource_type == RESOURCE_TOPIC ? key_names[key] : option_of(key)->broker_name;
-    if (changes->resource_type != RESOURCE_TOPIC && changes->resource_type != RESOURCE_BROKER)
-        return NULL;
-    return find_change(changes, name);
+    const char *broker_key = topic_option(str_of(topic_key))->broker_name;
+    if (changes->resource_type == RESOURCE_TOPIC)
+        return find_change(changes, topic_key);
+    return changes->resource_type == RESOURCE_BROKER && broker_key ? find_change(changes, broker_key) : NULL;
+}
+
+static bool is_true(struct str value)
+{
+    return str_is_any_case(str_trim(value), "true");
+}
+
+static bool may_switch_off(const config_changes *changes, const char *topic_key)
+{
+    return change_of(changes, topic_key) && !is_true(change_of(changes, topic_key)->value);
 }
 
 static enum setting_source source_of(const config_changes *changes)
@@ -61,21 +72,24 @@ static enum setting_source source_of(const config_changes *changes)
 bool retention_may_delete(const config_changes *changes)
 {
     for (enum retention_key key = 0; key < KEYS; key++)
-        if (change_of(changes, key) && !str_is(change_of(changes, key)->value, "-1"))
+        if (change_of(changes, key_names[key]) && !str_is(change_of(changes, key_names[key])->value, "-1"))
             return true;
+    if (may_switch_off(changes, TIERED_KEY) || may_switch_off(changes, BACKUP_ENABLE))
+        return true;
     return changes->resource_type == RESOURCE_TOPIC && find_change(changes, TABLE_RETENTION);
 }
 
 bool retention_needs_broker(const config_changes *changes)
 {
-    return change_of(changes, KEY_MS) && change_of(changes, KEY_MS)->value.size < 0;
+    return change_of(changes, key_names[KEY_MS]) && change_of(changes, key_names[KEY_MS])->value.size < 0;
 }
 
 /* ---- the queries ---- */
 
 struct describe_configs_request_resource retention_topic_query(struct arena *arena, struct str topic)
 {
-    static const char *const others[] = {TIERED_KEY, TABLE_ENABLE, TABLE_RETENTION};
+    static const char *const others[] = {TIERED_KEY, DELETE_ON_DISABLE_KEY, BACKUP_ENABLE, TABLE_ENABLE,
+                                         TABLE_RETENTION};
     enum { COUNT = KEYS + countof(others) };
 
     struct str *names = arena_alloc(arena, COUNT * sizeof *names);
@@ -136,8 +150,7 @@ static struct value fallback_of(const described *config, enum setting_source sou
     return (struct value){STR_NULL, 1};
 }
 
-static struct value value_after(const config_changes *changes, enum retention_key key,
-                                const described *config,
+static struct value value_after(const config_changes *changes, const char *key, const described *config,
                                 const struct describe_configs_response_result *broker)
 {
     const struct incremental_alter_configs_request_config *change = change_of(changes, key);
@@ -193,6 +206,37 @@ static int64_t if_stricter(int64_t before, int64_t after)
     return before < 0 || after < before ? after : -1;
 }
 
+static bool is_on(const struct describe_configs_response_result *topic, const char *key)
+{
+    const described *config = find_config(topic, key);
+    return config && is_true(config->value);
+}
+
+/* These configs are false unless something sets them. A value that is no boolean changes nothing. */
+static bool will_be_on(const config_changes *changes, const struct describe_configs_response_result *topic,
+                       const char *key)
+{
+    const described *config = find_config(topic, key);
+    struct str value = config ? value_after(changes, key, config, NULL).text : STR_NULL;
+    if (value.size < 0 || str_is_any_case(str_trim(value), "false"))
+        return false;
+    return is_true(value) || is_on(topic, key);
+}
+
+/* A tiered topic has no backup besides its remote segments, and an internal one no config for it. */
+static void add_remote_effects(const config_changes *changes,
+                               const struct describe_configs_response_result *topic,
+                               struct retention_effect *effect)
+{
+    effect->is_tiered = is_on(topic, TIERED_KEY);
+    effect->drops_remote = effect->is_tiered && !will_be_on(changes, topic, TIERED_KEY) &&
+                           will_be_on(changes, topic, DELETE_ON_DISABLE_KEY);
+
+    bool has_backup =
+        is_on(topic, BACKUP_ENABLE) && !effect->is_tiered && !topic_is_internal(topic->resource_name);
+    effect->drops_backup = has_backup && !will_be_on(changes, topic, BACKUP_ENABLE);
+}
+
 bool retention_effect_of(const config_changes *changes, const struct describe_configs_response_result *topic,
                          const struct describe_configs_response_result *broker,
                          struct retention_effect *effect)
@@ -207,7 +251,7 @@ bool retention_effect_of(const config_changes *changes, const struct describe_co
             return false;
 
         old_values[key] = (struct value){config->value, 1};
-        new_values[key] = value_after(changes, key, config, broker);
+        new_values[key] = value_after(changes, key_names[key], config, broker);
         if (new_values[key].text.size < 0)
             return false;
     }
@@ -217,12 +261,11 @@ bool retention_effect_of(const config_changes *changes, const struct describe_co
     if (!parse_policy(new_values, &after))
         return true;
 
-    const described *tiered = find_config(topic, TIERED_KEY);
     *effect = (struct retention_effect){.ms = if_stricter(before.ms, after.ms),
                                         .bytes = if_stricter(before.bytes, after.bytes),
                                         .compacts = after.compacts && !before.compacts,
-                                        .was_compacted = before.compacts,
-                                        .is_tiered = tiered && str_is_any_case(tiered->value, "true")};
+                                        .was_compacted = before.compacts};
+    add_remote_effects(changes, topic, effect);
     return true;
 }
 

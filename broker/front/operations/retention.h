@@ -1,5 +1,5 @@
 /*
- * retention.h - what a change of configs does to a topic's retention and cleanup policy.
+ * retention.h - what a change of configs does to a topic's retention, cleanup policy, tiers and backup.
  *
  * It goes by DescribeConfigs with synonyms, so it also works against Kafka and older nodes. A broker's
  * default counts as if it held at once. Where another broker keeps more, that one holds (metadata/rules.h),
@@ -20,6 +20,8 @@ struct retention_effect {
     bool compacts;      /* The topic becomes compacted. */
     bool was_compacted; /* Then some of its offsets may have no record. */
     bool is_tiered;     /* Then the brokers' disks have only a part of its bytes. */
+    bool drops_remote;  /* Its remote segments are deleted. */
+    bool drops_backup;  /* Its backup is deleted. */
 };
 
 bool retention_may_delete(const config_changes *changes); /* false: no topic's configs need be looked at. */
@@ -44,7 +46,8 @@ int64_t retention_of_table(const config_changes *changes,
 
 static inline bool retention_deletes(const struct retention_effect *effect)
 {
-    return effect->ms >= 0 || effect->bytes >= 0 || effect->compacts;
+    return effect->ms >= 0 || effect->bytes >= 0 || effect->compacts || effect->drops_remote ||
+           effect->drops_backup;
 }
 
 #endif

@@ -29,6 +29,8 @@ bool users_plan(struct user_plan *plan, struct str mechanism, int32_t iterations
     static const enum sasl_mechanism all[USER_MECHANISMS] = {SASL_SCRAM_512, SASL_SCRAM_256};
 
     plan->count = 0;
+    plan->probe = (struct user_credential){.mechanism = SASL_SCRAM_512,
+                                           .iterations = iterations ? SCRAM_ROUNDS_MIN : 0};
     for (int i = 0; i < USER_MECHANISMS; i++)
         if (mechanism.size < 0 || str_is(mechanism, sasl_names[all[i]]))
             plan->credentials[plan->count++] =
@@ -62,6 +64,33 @@ bool users_may_have(const struct describe_user_scram_credentials_response *respo
 
     for (int32_t i = 0; i < user->credential_infos.count; i++)
         if (user->credential_infos.items[i].mechanism == number_of(mechanism))
+            return true;
+    return false;
+}
+
+const struct describe_user_scram_credentials_request *
+users_lockout_request(struct arena *arena, struct str user, const struct user_plan *plan)
+{
+    struct describe_user_scram_credentials_request *request = arena_alloc(arena, sizeof *request);
+    const struct user_credential *probe = &plan->probe;
+
+    *request = *users_describe_request(arena, user);
+    if (probe->iterations > 0) {
+        request->probe_salt = (struct bytes){probe->salt, SCRAM_SALT};
+        request->probe_password =
+            (struct bytes){probe->salted, (int32_t)digest_size(sasl_digest(probe->mechanism))};
+    }
+    return request;
+}
+
+bool users_locks_out(const struct describe_user_scram_credentials_response *response,
+                     const struct user_plan *plan)
+{
+    if (!response || response->results.count != 1)
+        return false;
+
+    for (int i = 0; i < plan->count; i++)
+        if (response->results.items->node_mechanisms & 1 << plan->credentials[i].mechanism)
             return true;
     return false;
 }

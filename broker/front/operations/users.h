@@ -5,6 +5,9 @@
  * mechanism must leave none with the old password. One request may name a user only once, so each mechanism
  * takes a request of its own.
  *
+ * The nodes may log in to each other as a user. Before a change that is not forced, a front end sends
+ * users_lockout_request() to each live broker, and refuses if users_locks_out() holds for any response.
+ *
  * PURE. Salts come from the caller.
  */
 #ifndef BROKER_OPERATIONS_USERS_H
@@ -21,9 +24,14 @@ struct user_credential {
     uint8_t salt[SCRAM_SALT], salted[DIGEST_MAX];
 };
 
+#define USERS_LOCKOUT                                                                                \
+    "the nodes log in to each other as this user, and the change would lock them out, also after a " \
+    "restart; first give them another user, or force the change"
+
 struct user_plan {
     int count;
     struct user_credential credentials[USER_MECHANISMS];
+    struct user_credential probe; /* Lets a broker compare a new password with its own. Salt it like those. */
 };
 
 /* Converts the number that Kafka's requests have for a mechanism. */
@@ -40,6 +48,13 @@ const struct describe_user_scram_credentials_request *users_describe_request(str
 /* Whether the response to that request leaves it possible that the user has such a credential. */
 bool users_may_have(const struct describe_user_scram_credentials_response *response,
                     enum sasl_mechanism mechanism);
+
+/* The request borrows the name and the plan. */
+const struct describe_user_scram_credentials_request *
+users_lockout_request(struct arena *arena, struct str user, const struct user_plan *plan);
+/* The response may be NULL. */
+bool users_locks_out(const struct describe_user_scram_credentials_response *response,
+                     const struct user_plan *plan);
 
 /* Takes milliseconds. The credential has its salt, and the password has passed the check. */
 void users_salt(struct user_credential *credential, struct str password);

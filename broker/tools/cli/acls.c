@@ -1,5 +1,6 @@
 /* acls.c - `cairn acl list|add|remove`: who may do what. */
 #include "broker/base/acl/acl.h"
+#include "broker/front/operations/names.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/table.h"
@@ -169,6 +170,22 @@ static void print_added(const struct args *args, const struct create_acls_reques
     table_print_if_json(&table);
 }
 
+static void exit_if_misnamed(const struct wanted *wanted, struct str principal)
+{
+    for (size_t r = 0; r < wanted->resources.count; r++)
+        for (size_t h = 0; h < wanted->hosts.count; h++) {
+            struct acl acl = wanted->resources.items[r];
+            acl.principal = principal;
+            acl.host = wanted->hosts.items[h];
+
+            const char *mistake = names_check_acl(&acl);
+            if (mistake) {
+                fprintf(stderr, "cairn: %s\n", mistake);
+                exit(2);
+            }
+        }
+}
+
 int cli_acl_add(const struct args *args)
 {
     struct arena arena = {0};
@@ -185,6 +202,8 @@ int cli_acl_add(const struct args *args)
     }
     if (wanted.hosts.count == 0)
         vec_push(&wanted.hosts, STR("*"));
+    exit_if_misnamed(&wanted, user);
+
     struct client *client = client_open(args);
     struct create_acls_request *request = wire_new(&arena, create_acls_request);
     int32_t count = 0;

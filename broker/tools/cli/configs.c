@@ -6,6 +6,7 @@
  */
 #include "broker/base/metadata/dynamic_configs.h"
 #include "broker/base/metadata/image.h"
+#include "broker/front/operations/config_names.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/confirm_deletion.h"
 #include "broker/tools/cli/connect.h"
@@ -55,87 +56,64 @@ static bool find_owner(const struct args *args, struct owner *owner)
 
 /* ---- names ---- */
 
-/* The option number `i` of this type; false: there are no more. */
-static bool option_at(int8_t type, size_t i, const struct topic_option **owned, const struct option **option)
-{
-    *owned = NULL;
-    if (type == RESOURCE_BROKER) {
-        *option = broker_option_at(i);
-        return *option;
-    }
-    if (i < (type == RESOURCE_TOPIC ? topic_option_count : group_option_count))
-        *owned = type == RESOURCE_TOPIC ? &topic_options[i] : &group_options[i];
-    *option = *owned ? &(*owned)->option : NULL;
-    return *option;
-}
-
-static const struct option *find_option(int8_t type, const char *name, struct guess *guess)
-{
-    const struct topic_option *owned;
-    const struct option *option;
-    for (size_t i = 0; option_at(type, i, &owned, &option); i++) {
-        if (strcmp(option->name, name) == 0)
-            return option;
-        if (option->scope != OPTION_STATIC) /* A static one could not be set. */
-            guess_try_option(guess, name, option);
-    }
-    return type == RESOURCE_BROKER ? broker_option(str_of(name)) : NULL; /* One listener's. */
-}
-
-static bool complain_unknown(const char *of, const char *name, const struct guess *guess)
-{
-    const char *hint = guess_hint(guess, name);
-    fprintf(stderr, "cairn: unknown config %s%s%s%s%s\n", name, of, hint ? "; did you mean " : "",
-            hint ? hint : "", hint ? "?" : "");
-    return false;
-}
-
-static const char *static_effect(const char *name)
-{
-    if (dynamic_needs_mark(str_of(name)))
-        return "applies to listeners that are added, and to the others when the broker restarts";
-    if (strncmp(name, LISTENER_PREFIX, strlen(LISTENER_PREFIX)) == 0)
-        return "applies only to a listener that is added dynamically, when it is opened; for any other, set "
-               "it "
-               "in server.properties and restart";
-    return "has no effect as a dynamic config; set it in server.properties and restart";
-}
-
 void cli_config_note_effect(const char *name)
 {
-    if (!dynamic_defines_listeners(str_of(name)) &&
-        dynamic_config_of(str_of(name)).effect == DYNAMIC_STATIC_ONLY)
-        fprintf(stderr, "cairn: %s %s\n", name, static_effect(name));
+    const char *effect = config_names_static_effect(name);
+    if (effect)
+        fprintf(stderr, "cairn: %s %s\n", name, effect);
 }
 
-/* Checks the operands up to an equals sign, which must be there if `with_value`. */
-static bool check_names(const struct args *args, int8_t type, bool with_value)
+/* Other tools can store a broker config under any name. */
+static bool is_stored(const struct args *args, const struct owner *owner, const char *name)
 {
+    struct arena arena = {0};
+    struct client *client = client_open(args);
+    struct describe_configs_request_resource resource = {owner->type, str_of(owner->name), {NULL, -1}};
+    bool found = false;
+
+    cluster_brokers(client, false, &arena);
+    const struct describe_configs_response *response = client_must_ask(
+        client, client_peer(client, owner->broker) ? owner->broker : ANY_BROKER, API_DESCRIBE_CONFIGS, 4,
+        &(struct describe_configs_request){.resources = {&resource, 1}}, &arena);
+    const struct describe_configs_response_result *result = client_first(response->results);
+    for (int32_t i = 0; i < result->configs.count; i++)
+        found |= str_is(result->configs.items[i].name, name);
+
+    client_close(client);
+    arena_free(&arena);
+    return found;
+}
+
+enum operands { TO_GET, TO_SET, TO_UNSET };
+
+/* Checks the operands up to an equals sign, which only those to set have. */
+static bool check_names(const struct args *args, const struct owner *owner, enum operands operands)
+{
+    struct arena arena = {0};
     const char *word;
-    bool good = true;
+    bool good = true, with_value = operands == TO_SET;
+
     for (int at = 0; (word = arg_operand(args, &at));) {
         size_t size = strcspn(word, "=");
-        char *name = mem_copy_text(word, size);
-        struct guess guess = {0};
-        const struct option *option = find_option(type, name, &guess);
+        const char *name = arena_str(&arena, (struct str){word, (int32_t)size}).data;
+        const char *mistake = config_names_check(owner->type, name, &arena);
+        const char *note = with_value ? config_names_note(owner->type, name, &arena) : NULL;
+        bool may_be_stored = operands == TO_UNSET && owner->type == RESOURCE_BROKER;
+
         if (with_value != (word[size] == '=')) {
             fprintf(stderr,
                     with_value ? "cairn: expected NAME=VALUE, not %s\n"
                                : "cairn: expected a config name without a value, not %s=...\n",
                     name);
             good = false;
-        } else if (!option) {
-            good = complain_unknown(type == RESOURCE_TOPIC   ? " for topics"
-                                    : type == RESOURCE_GROUP ? " for groups"
-                                                             : " for brokers",
-                                    name, &guess);
-        } else if (with_value && option_is_inert(option)) {
-            fprintf(stderr, "cairn: %s is accepted, but has no effect in Cairn\n", name);
-        } else if (with_value && type == RESOURCE_BROKER) {
-            cli_config_note_effect(name);
+        } else if (mistake && !(may_be_stored && is_stored(args, owner, name))) {
+            fprintf(stderr, "cairn: %s\n", mistake);
+            good = false;
+        } else if (note) {
+            fprintf(stderr, "cairn: %s\n", note);
         }
-        mem_free(name);
     }
+    arena_free(&arena);
     return good;
 }
 
@@ -155,7 +133,7 @@ static int show(const struct args *args, bool all)
     struct owner owner;
     struct arena arena = {0};
     struct table table = table_of(args, "name value source");
-    if (!find_owner(args, &owner) || !check_names(args, owner.type, false))
+    if (!find_owner(args, &owner) || !check_names(args, &owner, TO_GET))
         return 2;
     struct client *client = client_open(args);
     struct describe_configs_request *request = wire_new(&arena, describe_configs_request);
@@ -221,7 +199,7 @@ static int change(const struct args *args, bool set)
 {
     struct owner owner;
     struct arena arena = {0};
-    if (!find_owner(args, &owner) || !check_names(args, owner.type, set))
+    if (!find_owner(args, &owner) || !check_names(args, &owner, set ? TO_SET : TO_UNSET))
         return 2;
     struct config_change *changes = arena_alloc(&arena, ((size_t)args->argc + 1) * sizeof *changes);
     int32_t count = 0;
@@ -321,14 +299,20 @@ static bool explain_named(struct table *table, const char *name)
     for (size_t t = 0; t < countof(types); t++) {
         const struct topic_option *owned;
         const struct option *option;
-        for (size_t i = 0; option_at(types[t], i, &owned, &option); i++) {
+        for (size_t i = 0; config_names_at(types[t], i, &owned, &option); i++) {
             if (!name || strcmp(option->name, name) == 0)
                 explain(table, types[t], owned, option);
             else
                 guess_try_option(&guess, name, option);
         }
     }
-    return table->cells.count > before || complain_unknown("", name, &guess);
+    if (table->cells.count > before)
+        return true;
+
+    struct arena arena = {0};
+    fprintf(stderr, "cairn: %s\n", config_names_unknown(name, "", &guess, &arena));
+    arena_free(&arena);
+    return false;
 }
 
 /* Asks nobody: the table is part of the program. */

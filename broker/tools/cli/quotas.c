@@ -1,4 +1,5 @@
 /* quotas.c - `cairn quota set`, `list` and `delete`. */
+#include "broker/front/operations/names.h"
 #include "broker/front/operations/quota_use.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
@@ -170,6 +171,10 @@ int cli_quota_set(const struct args *args)
         entry.ops.items[entry.ops.count++] =
             (struct alter_client_quotas_request_op){{operand, (int32_t)(equals - operand)}, value, false};
     }
+
+    const char *mistake = names_check_quota(&entry);
+    if (mistake)
+        exit_misused(mistake);
 
     struct client *client = client_open(args);
     int status = alter(args, client, &entry, &arena);

@@ -1,25 +1,74 @@
 /* users.c - `cairn user add|list|remove`: who can come by listeners with SASL/SCRAM. */
 #include "broker/front/operations/users.h"
 #include "broker/base/net/login.h"
+#include "broker/front/operations/names.h"
 #include "broker/tools/cli/ask_connections.h"
 #include "broker/tools/cli/cli.h"
 #include "broker/tools/cli/connect.h"
 #include "broker/tools/cli/table.h"
+#include "broker/tools/client/cluster.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { ROUNDS = 8192 };
+enum { ROUNDS = 8192, LOCKOUT_CHECK_MS = 2000 };
 
 typedef struct alter_user_scram_credentials_response_result result;
 
-static result alter(struct client *client, struct arena *arena, struct str user,
-                    struct user_credential *credential, struct str password)
+static void salt(struct client *client, struct user_credential *credential, struct str password)
 {
     if (password.size >= 0) {
         client->shell.env.ops->random(&client->shell.env, credential->salt, SCRAM_SALT);
         users_salt(credential, password);
     }
+}
+
+/* Each broker knows only its own login. One that does not respond must not hold up the change. */
+static bool another_is_locked_out(struct client *client, const void *request, const struct user_plan *plan,
+                                  struct arena *arena)
+{
+    static const bool is_stopped = false;
+    const struct describe_cluster_response *cluster = cluster_brokers(client, false, arena);
+    bool locks_out = false;
+
+    for (int32_t i = 0; i < cluster->brokers.count && !locks_out; i++) {
+        const struct patience patience = {&is_stopped, client_now(client) + LOCKOUT_CHECK_MS};
+        void *response = NULL;
+
+        client->patience = &patience;
+        enum err err = client_ask(client, cluster->brokers.items[i].broker_id,
+                                  API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, request, arena, &response);
+        client->patience = NULL;
+        locks_out = !err && users_locks_out(response, plan);
+    }
+    return locks_out;
+}
+
+/* Returns the user's credentials, or NULL after saying why the change is refused. */
+static const struct describe_user_scram_credentials_response *
+check(const struct args *args, struct client *client, const struct user_plan *plan, struct arena *arena)
+{
+    struct str user = str_of(arg_operand(args, &(int){0}));
+    const void *request = users_lockout_request(arena, user, plan);
+    const struct describe_user_scram_credentials_response *existing =
+        client_must_ask(client, ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, request, arena);
+
+    bool is_new = !users_may_have(existing, SASL_SCRAM_256) && !users_may_have(existing, SASL_SCRAM_512);
+    const char *objection = is_new && plan->probe.iterations > 0 ? names_check_user(user) : NULL;
+    bool is_checked = !objection && !arg_flag(args, "--force");
+    if (is_checked &&
+        (users_locks_out(existing, plan) || another_is_locked_out(client, request, plan, arena)))
+        objection = USERS_LOCKOUT " with --force";
+
+    if (objection)
+        fprintf(stderr, "cairn: %s\n", objection);
+    return objection ? NULL : existing;
+}
+
+static result alter(struct client *client, struct arena *arena, struct str user,
+                    struct user_credential *credential, struct str password)
+{
+    salt(client, credential, password);
 
     const struct alter_user_scram_credentials_response *response =
         client_must_ask(client, ANY_BROKER, API_ALTER_USER_SCRAM_CREDENTIALS, 0,
@@ -49,14 +98,19 @@ static int change(const struct args *args, struct str password)
 
     /* A user who removes itself cannot send anything after its last credential has gone. */
     bool is_self = client->login && str_is(user, client->login->user);
-    const struct describe_user_scram_credentials_response *existing = NULL;
-    if (plan.count > 1 && (password.size >= 0 || is_self))
-        existing = client_must_ask(client, ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
-                                   users_describe_request(&arena, user), &arena);
+    bool skips_absent = password.size >= 0 || is_self;
+
+    salt(client, &plan.probe, password);
+    const struct describe_user_scram_credentials_response *existing = check(args, client, &plan, &arena);
+    if (!existing) {
+        arena_free(&arena);
+        client_close(client);
+        return 1;
+    }
 
     for (int i = 0; i < plan.count && (i == 0 || !errors[0] || errors[0] == KE_RESOURCE_NOT_FOUND); i++) {
         struct user_credential *credential = &plan.credentials[i];
-        if (i > 0 && existing && !users_may_have(existing, credential->mechanism))
+        if (i > 0 && skips_absent && !users_may_have(existing, credential->mechanism))
             continue;
 
         results[count] = alter(client, &arena, user, credential, password);
@@ -72,6 +126,10 @@ static int change(const struct args *args, struct str password)
     int status = client_complain("user", user, deciding->error_code, deciding->error_message);
     if (!status && password.size < 0 && !is_self)
         status = connections_await_removal(client, user, changed);
+    for (enum sasl_mechanism other = SASL_SCRAM_256; other <= SASL_SCRAM_512 && !status; other++)
+        if (!(changed & 1 << other) && !existing->error_code && users_may_have(existing, other))
+            fprintf(stderr, "cairn: warning: the former password still logs in with %s\n", sasl_names[other]);
+
     table_print_if_json(&table);
     arena_free(&arena);
     client_close(client);

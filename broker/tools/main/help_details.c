@@ -56,7 +56,9 @@
     "--group GROUP\tOnly those that have last named this group\n"      \
     "--listener NAME\tOnly those on this listener\n"                   \
     "--broker ID\tOnly those to this broker\n"
-#define HELP_MECHANISM "--mechanism M\tSCRAM-SHA-256 or SCRAM-SHA-512\n"
+#define HELP_USER                                     \
+    "--mechanism M\tSCRAM-SHA-256 or SCRAM-SHA-512\n" \
+    "--force\tEven if that locks the nodes out of each other\n"
 
 #define HELP_MIRROR                                                                      \
     "--source HOST:PORT\tBootstrap servers of the cluster to copy from\n"                \
@@ -213,9 +215,9 @@ static const struct help_details details[] = {
      "cairn config set retention.ms=86400000 --topic orders\n"},
     {"config unset", NULL, HELP_WHOSE_CONFIGS HELP_YES, "cairn config unset retention.ms --topic orders\n"},
     {"config explain", NULL, "", "cairn config explain retention.ms\n"},
-    {"user add", NULL, HELP_MECHANISM, "cairn user add alice < password.txt\n"},
+    {"user add", NULL, HELP_USER, "cairn user add alice < password.txt\n"},
     {"user list", NULL, "", "cairn user list\n"},
-    {"user remove", NULL, HELP_MECHANISM, "cairn user remove alice\n"},
+    {"user remove", NULL, HELP_USER, "cairn user remove alice\n"},
     {"quota set", NULL,
      HELP_WHOSE_QUOTA
      "Keys, each for one broker:\n"

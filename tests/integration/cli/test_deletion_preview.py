@@ -161,7 +161,7 @@ def test_the_http_api_counts_with_the_callers_rights_and_changes_nothing(cluster
         fill(cluster, topic, old=3, new=4)
     path, brief = "/v1/topics/t/configs/preview", {"configs": {"retention.ms": "7"}}
 
-    assert admin.post(path, brief) == {"records": 7, "accuracy": "exact", "topicCount": 1, "problem": None,
+    assert admin.post(path, brief) == {"records": 7, "accuracy": "exact", "topicCount": 1, "problem": None, "note": None,
                                        "warning": "this change deletes 7 of 7 records of topic t (it keeps records for 7 milliseconds)"}
     assert admin.post(path, {"configs": {"segment.ms": "7"}})["warning"] is None
     everywhere = {"configs": {"log.retention.ms": str(HOUR_MS)}}
@@ -182,3 +182,21 @@ def test_the_http_api_counts_with_the_callers_rights_and_changes_nothing(cluster
     allow(cluster, "alice", "Describe", "--topic", "t")
     found = wait_for(lambda: (found := alice.post(path, {"configs": {"retention.bytes": "99999"}}))["records"] and found, "the ACL")
     assert (found["records"], found["accuracy"]) == (7, "at_most")
+
+
+def test_switching_off_the_tiers_or_the_backup_is_counted(clusters, tmp_path):
+    cluster = clusters(nodes=1, **settings(tmp_path / "store"))
+    cluster.cairn("topic", "create", "saved", "--partitions", 1, "--config", "remote.backup.enable=true")
+    fill(cluster, "saved", new=5)
+    assert warning(cluster, "set", "remote.backup.enable=true", "--topic", "saved") == ""
+    assert warning(cluster, "set", "remote.backup.enable=false", "--topic", "saved") == \
+        "this change deletes the backup of topic saved, with 5 records"
+    assert warning(cluster, "set", "remote.backup.enable=false", "--topic", "saved") == ""
+
+    cluster.cairn("topic", "create", "far", "--partitions", 1, "--config", "remote.storage.enable=true", "--config", "segment.ms=100",
+                  "--config", "local.retention.ms=1")
+    fill(cluster, "far", new=7)
+    wait_for(lambda: cluster.cairn("kafka-get-offsets", "--topic", "far", "--time", "earliest-local").strip() == "far:0:7", "the upload")
+    assert "warning" not in cluster.cairn("config", "set", "remote.storage.enable=false", "--topic", "far", status=1)
+    assert warning(cluster, "set", "remote.storage.enable=false", "remote.log.delete.on.disable=true", "--topic", "far") == \
+        "this change deletes 7 of 7 records of topic far (it keeps only what the brokers' disks have)"

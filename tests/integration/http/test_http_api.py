@@ -271,7 +271,7 @@ def test_reassignments_and_a_broker_that_is_down(clusters: Any) -> None:
         return one.get("/v1/topics/moved")["partitions"][0]
 
     assert one.call("POST", "/v1/reassignments", move(2, dryRun=True))["partitions"] == [
-        {"topic": "moved", "partition": 0, "current": [1], "replicas": [2], "adding": [2], "removing": [1], "error": None}]
+        {"topic": "moved", "partition": 0, "current": [1], "replicas": [2], "adding": [2], "removing": [1], "warnings": [], "error": None}]
     assert partition()["isr"] == [1]
     for wrong in move(2, 2), move(9):
         assert error(one, "POST", "/v1/reassignments", wrong) == (400, "INVALID_REPLICA_ASSIGNMENT")

@@ -62,7 +62,7 @@ def session(node, groups, **more):
 def add_acls(cluster):
     """Staff may do everything, and guests nothing with the topics that begin with t."""
     cluster.cairn("acl", "add", "Group:guests", "all", "--prefix", "--topic", "t", "--deny")
-    cluster.cairn("acl", "add", "Group:*", "all", "--topic", "*", "--deny")
+    cluster.cairn("kafka-acls", "--add", "--deny-principal", "Group:*", "--operation", "All", "--topic", "*")
     cluster.cairn("acl", "add", "Group:staff", "all", "--topic", "*", "--group", "*")
 
 

@@ -9,6 +9,7 @@ struct security_api {
     struct cluster_view *view;
     struct server *server;
     struct listener_auth *auth;
+    const struct peers *peers;
     struct map password_verdicts; /* The results of empty_passwords.c, by the credential's stored key. */
     struct map password_checks;   /* Its checks in progress, by the same key. */
 };

@@ -1,5 +1,8 @@
 /* users.c - DescribeUserScramCredentials: who has a password; see sasl/scram.h. */
+#include "broker/base/net/login.h"
 #include "broker/base/sasl/sasl.h"
+#include "broker/core/cluster/peers.h"
+#include "broker/front/api/common/access.h"
 #include "broker/front/api/security/security_api.h"
 
 typedef struct describe_user_scram_credentials_response_result result_out;
@@ -34,6 +37,32 @@ static void describe_all(const struct image *image, struct arena *arena,
             response->results.items[count].user = arena_str(arena, str_of(set->name));
             describe(set, arena, &response->results.items[count++]);
         }
+}
+
+/* Only a principal that may replace the password can test it. That takes a few milliseconds. */
+static bool probe_matches(const struct request *request, const struct login *login)
+{
+    const struct describe_user_scram_credentials_request *asked = request->body;
+    enum digest digest = sasl_digest(SASL_SCRAM_512);
+    bool has_probe = asked->users.count == 1 && asked->probe_salt.size == SCRAM_SALT &&
+                     asked->probe_password.size == (int32_t)digest_size(digest);
+    if (!has_probe || !may_quietly(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME))
+        return false;
+
+    uint8_t salted[DIGEST_MAX];
+    digest_slowly(digest, str_of(login->password), asked->probe_salt.data, SCRAM_SALT, SCRAM_ROUNDS_MIN,
+                  salted);
+    return memcmp(salted, asked->probe_password.data, digest_size(digest)) == 0;
+}
+
+static void mark_own_logins(const struct security_api *api, const struct request *request, result_out *out)
+{
+    for (size_t i = 0; i < countof(api->peers->logins); i++) {
+        const struct login *login = api->peers->logins[i];
+        bool is_own = login && sasl_is_scram(login->mechanism) && str_is(out->user, login->user);
+        if (is_own && !probe_matches(request, login))
+            out->node_mechanisms = (int8_t)(out->node_mechanisms | 1 << login->mechanism);
+    }
 }
 
 void handle_describe_user_scram_credentials(struct security_api *api, struct request *request)
@@ -74,6 +103,8 @@ void handle_describe_user_scram_credentials(struct security_api *api, struct req
         }
     }
     response->results.count = count;
+    for (int32_t i = 0; i < count; i++)
+        mark_own_logins(api, request, &response->results.items[i]);
     map_free(&named);
     request_reply(request, response);
 }

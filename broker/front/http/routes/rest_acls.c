@@ -1,5 +1,6 @@
 /* rest_acls.c - lists, creates and deletes ACLs; see openapi/security.json. */
 #include "broker/front/http/routes/rest_routes.h"
+#include "broker/front/operations/names.h"
 #include "messages.h"
 
 #include <jansson.h>
@@ -153,6 +154,8 @@ static struct acl read_acl(struct rest_call *call, json_t *item)
         acl.host = STR("*");
     /* Checked here too, so that a wrong ACL does not leave the others of its request created. */
     const char *fault = call->ended ? NULL : acl_fault(&acl);
+    if (!call->ended && !fault)
+        fault = names_check_acl(&acl);
     if (fault)
         rest_fail(call, 400, "INVALID_REQUEST", "%s", fault);
     return acl;

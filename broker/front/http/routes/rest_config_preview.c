@@ -2,6 +2,7 @@
 #include "broker/front/http/routes/rest_topics.h"
 
 #include "broker/front/http/admin.h"
+#include "broker/front/operations/config_names.h"
 #include "broker/front/operations/deletion_preview.h"
 
 struct previewing {
@@ -15,6 +16,17 @@ static struct str or_null(struct str text)
     return str_empty(text) ? STR_NULL : text;
 }
 
+static const char *first_note(struct rest_call *call, const config_changes *changes)
+{
+    const char *note = NULL;
+    for (int32_t i = 0; i < changes->configs.count && !note; i++)
+        if (changes->configs.items[i].value.size >= 0)
+            note =
+                config_names_note(changes->resource_type,
+                                  arena_str(&call->arena, changes->configs.items[i].name).data, &call->arena);
+    return note;
+}
+
 static void reply_preview(struct rest_call *call, const struct deletion_preview *preview)
 {
     json_out_object(&call->out, NULL);
@@ -23,6 +35,7 @@ static void reply_preview(struct rest_call *call, const struct deletion_preview 
     json_out_int(&call->out, "topicCount", preview->topic_count);
     json_out_str(&call->out, "problem", or_null(preview->problem));
     json_out_str(&call->out, "warning", or_null(preview->warning));
+    json_out_text(&call->out, "note", first_note(call, preview->changes));
     json_out_end(&call->out);
     rest_reply(call, 200);
 }

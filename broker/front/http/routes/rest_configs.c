@@ -3,6 +3,7 @@
 #include "broker/front/http/admin.h"
 #include "broker/front/http/routes/rest_routes.h"
 #include "broker/front/http/routes/rest_topics.h"
+#include "broker/front/operations/config_names.h"
 #include "messages.h"
 
 #include <jansson.h>
@@ -138,11 +139,26 @@ static config_changes read_changes(struct rest_call *call, struct resource resou
     return asked;
 }
 
+/* The cluster itself rejects the unknown configs of topics and groups, but without a suggestion. */
+static void check_names(struct rest_call *call, const config_changes *changes)
+{
+    for (int32_t i = 0; i < changes->configs.count && !call->ended; i++) {
+        if (changes->configs.items[i].config_operation == OP_DELETE)
+            continue;
+
+        const char *name = arena_str(&call->arena, changes->configs.items[i].name).data;
+        const char *mistake = config_names_check(changes->resource_type, name, &call->arena);
+        if (mistake)
+            rest_fail(call, 400, "INVALID_CONFIG", "%s", mistake);
+    }
+}
+
 static void alter(struct rest_call *call, struct resource resource)
 {
     config_changes asked = read_changes(call, resource, "configs,dryRun");
     struct incremental_alter_configs_request request = {.resources = {&asked, 1}};
     request.validate_only = rest_member_bool(call, call->body, "dryRun", false);
+    check_names(call, &asked);
     if (call->ended)
         return;
 

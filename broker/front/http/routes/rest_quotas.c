@@ -1,6 +1,7 @@
 /* rest_quotas.c - lists and changes client quotas; see openapi/security.json. */
 #include "broker/front/http/routes/rest_cluster.h"
 #include "broker/front/http/routes/rest_routes.h"
+#include "broker/front/operations/names.h"
 #include "broker/front/operations/quota_use.h"
 #include "messages.h"
 
@@ -141,6 +142,10 @@ static void alter_quotas(struct rest_call *call)
     rest_allow_members(call, call->body, "entity,values,dryRun");
     read_entity(call, &entry);
     read_values(call, &entry);
+    const char *mistake = call->ended ? NULL : names_check_quota(&entry);
+    if (mistake)
+        rest_fail(call, 400, "INVALID_REQUEST", "%s", mistake);
+
     request.validate_only = rest_member_bool(call, call->body, "dryRun", false);
     call->state = rest_ask(call, REST_ANY_BROKER, API_ALTER_CLIENT_QUOTAS, 1, &request);
     rest_then(call, reply_altered);

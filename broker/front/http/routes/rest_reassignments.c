@@ -5,6 +5,7 @@
  * as a whole, and a dry run ends there.
  */
 #include "broker/base/metadata/cordons.h"
+#include "broker/base/metadata/min_isr.h"
 #include "broker/front/http/admin.h"
 #include "broker/front/http/routes/rest_routes.h"
 #include "broker/front/http/routes/rest_topics.h"
@@ -67,8 +68,34 @@ static void put_difference(struct json_out *out, const char *key, struct id_list
     json_out_ints(out, key, ids.ids, ids.count);
 }
 
-static void put_move(struct json_out *out, const struct move *move)
+static void put_warnings(struct rest_call *call, const struct move *move)
 {
+    const struct cluster_view *view = call->admin->view;
+    int32_t factor = move->target.count;
+    int32_t min_isr = min_isr_for(min_isr_config(&view->settings, move->topic), factor);
+
+    json_out_array(&call->out, "warnings");
+    if (factor < move->current.count && factor < min_isr)
+        json_out_str(&call->out, NULL,
+                     arena_printf(&call->arena,
+                                  "Topic %.*s has min.insync.replicas=%d, which a replication factor of %d "
+                                  "cannot meet. Lower that config first.",
+                                  STR_ARG(move->topic), min_isr, factor));
+    else if (factor < move->current.count && factor == 1)
+        json_out_text(&call->out, NULL, "With one replica, the loss of a disk loses records.");
+
+    for (int32_t i = 0; i < factor; i++)
+        if (!image_broker_alive(view->image, move->target.ids[i]))
+            json_out_str(&call->out, NULL,
+                         arena_printf(&call->arena,
+                                      "Broker %d is down. The reassignment may not finish until it is back.",
+                                      move->target.ids[i]));
+    json_out_end(&call->out);
+}
+
+static void put_move(struct rest_call *call, const struct move *move)
+{
+    struct json_out *out = &call->out;
     json_out_str(out, "topic", move->topic);
     json_out_int(out, "partition", move->partition);
     if (move->target.count == 0)
@@ -77,6 +104,7 @@ static void put_move(struct json_out *out, const struct move *move)
     json_out_ints(out, "replicas", move->target.ids, move->target.count);
     put_difference(out, "adding", move->target, &move->current);
     put_difference(out, "removing", move->current, &move->target);
+    put_warnings(call, move);
 }
 
 static void reply_plan(struct rest_call *call)
@@ -97,7 +125,7 @@ static void reply_plan(struct rest_call *call)
                 ? response->responses.items[i].partitions.items
                 : &(struct alter_partition_reassignments_response_partition){0};
         json_out_object(&call->out, NULL);
-        put_move(&call->out, &plan->moves[i]);
+        put_move(call, &plan->moves[i]);
         rest_put_result(call, result->error_code, result->error_message);
         json_out_end(&call->out);
     }

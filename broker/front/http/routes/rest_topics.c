@@ -48,7 +48,7 @@ void rest_put_result(struct rest_call *call, int16_t error, struct str message)
     }
     json_out_object(&call->out, "error");
     json_out_text(&call->out, "code", kafka_error_name(error));
-    json_out_str(&call->out, "message", str_empty(message) ? str_of(kafka_error_name(error)) : message);
+    json_out_str(&call->out, "message", rest_error_message(call, error, message));
     json_out_end(&call->out);
 }
 

@@ -4,7 +4,9 @@
  * A password is salted on a background thread, and only the result leaves this node.
  */
 #include "broker/front/http/admin.h"
+#include "broker/front/http/routes/rest_cluster.h"
 #include "broker/front/http/routes/rest_routes.h"
+#include "broker/front/operations/names.h"
 #include "broker/front/operations/users.h"
 #include "messages.h"
 
@@ -16,9 +18,10 @@
 struct user_change {
     struct job job;
     struct rest_call *call;
-    bool salting;
+    bool salting, force;
     atomic_bool abandoned;
     struct user_plan plan;
+    struct rest_answers lockouts;
     const struct rest_answer *answers[USER_MECHANISMS];
     int32_t password_size;
     char password[USER_PASSWORD_MAX];
@@ -37,6 +40,7 @@ static void put_user(struct json_out *out, const described *user)
 {
     json_out_object(out, NULL);
     json_out_str(out, "name", user->user);
+    json_out_bool(out, "usedByNodes", user->node_mechanisms != 0);
     json_out_array(out, "credentials");
     for (int32_t i = 0; i < user->credential_infos.count; i++) {
         json_out_object(out, NULL);
@@ -118,11 +122,11 @@ static void reply_changed(struct rest_call *call)
 static void send_change(struct rest_call *call)
 {
     struct user_change *change = call->state;
-    if (change->salting) {
-        rest_fail(call, 429, "THROTTLING_QUOTA_EXCEEDED", "too many passwords are being set; try again");
-        return;
-    }
+    for (size_t i = 0; i < change->lockouts.count; i++)
+        if (users_locks_out(change->lockouts.items[i]->response, &change->plan))
+            rest_fail(call, 409, "USED_BY_NODES", USERS_LOCKOUT);
 
+    call->timeout_ms = REST_TIMEOUT_MS;
     for (int i = 0; i < change->plan.count; i++)
         change->answers[i] =
             rest_ask(call, REST_ANY_BROKER, API_ALTER_USER_SCRAM_CREDENTIALS, 0,
@@ -130,18 +134,37 @@ static void send_change(struct rest_call *call)
     rest_then(call, reply_changed);
 }
 
+static void check_lockout(struct rest_call *call)
+{
+    struct user_change *change = call->state;
+    if (change->salting) {
+        rest_fail(call, 429, "THROTTLING_QUOTA_EXCEEDED", "too many passwords are being set; try again");
+        return;
+    }
+
+    if (!change->force)
+        change->lockouts = rest_ask_all(call, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
+                                        users_lockout_request(&call->arena, call->params[0], &change->plan));
+    rest_then(call, send_change);
+}
+
 static void delete_user(struct rest_call *call)
 {
-    new_change(call, rest_query(call, "mechanism"), 0);
-    rest_allow_parameters(call, "mechanism");
-    send_change(call);
+    struct user_change *change = new_change(call, rest_query(call, "mechanism"), 0);
+    change->force = rest_query_bool(call, "force", false);
+    rest_allow_parameters(call, "mechanism,force");
+    if (!call->ended)
+        check_lockout(call);
 }
 
 static void salt_password(struct job *job)
 {
     struct user_change *change = container_of(job, struct user_change, job);
+    const struct str password = {change->password, change->password_size};
+
+    users_salt(&change->plan.probe, password);
     for (int i = 0; i < change->plan.count && !atomic_load(&change->abandoned); i++)
-        users_salt(&change->plan.credentials[i], (struct str){change->password, change->password_size});
+        users_salt(&change->plan.credentials[i], password);
 }
 
 static void on_salted(struct job *job)
@@ -158,12 +181,13 @@ static void put_password(struct rest_call *call)
 {
     struct env *env = call->admin->runtime->env;
     rest_allow_parameters(call, "");
-    rest_allow_members(call, call->body, "password,mechanism,iterations");
+    rest_allow_members(call, call->body, "password,mechanism,iterations,force");
     int32_t iterations =
         (int32_t)rest_member_int(call, call->body, "iterations",
                                  (struct rest_range){SCRAM_ROUNDS_MIN, SCRAM_ROUNDS_MAX, SCRAM_ROUNDS_MIN});
     struct user_change *change =
         new_change(call, rest_member_str(call, call->body, "mechanism", false), iterations);
+    change->force = rest_member_bool(call, call->body, "force", false);
     const json_t *password = rest_member(call, call->body, "password", true);
     size_t size = json_string_length(password);
     if (users_check_password((struct str){json_string_value(password), (int32_t)size}))
@@ -173,13 +197,21 @@ static void put_password(struct rest_call *call)
     /* The controller checks this too, but only after the work is done. */
     if (call->ended || !rest_authorize(call, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME))
         return;
+
+    const char *mistake = names_check_user(call->params[0]);
+    if (mistake && !image_config_set(call->admin->view->image, RESOURCE_SCRAM, call->params[0])) {
+        rest_fail(call, 400, "UNACCEPTABLE_CREDENTIAL", "%s", mistake);
+        return;
+    }
+
+    env->ops->random(env, change->plan.probe.salt, SCRAM_SALT);
     memcpy(change->password, json_string_value(password), size);
     change->password_size = (int32_t)size;
     for (int i = 0; i < change->plan.count; i++)
         env->ops->random(env, change->plan.credentials[i].salt, SCRAM_SALT);
     change->job = (struct job){.work = salt_password, .done = on_salted, .lane = rest_user_routes};
     change->salting = true;
-    rest_then_after(call, REST_TIMEOUT_MS, send_change);
+    rest_then_after(call, REST_TIMEOUT_MS, check_lockout);
     env->ops->submit(env, &change->job);
 }
 
