@@ -19,9 +19,9 @@ async function createDeleted(cluster, topic, text, ...options) {
 }
 
 /** Submits the dialog, and closes the report that has this warning. */
-async function undelete(page, warning) {
+async function undelete(page, warning, action = "Undelete") {
     const dialog = page.getByRole("dialog");
-    await click(dialog, "Undelete");
+    await click(dialog, action);
     await see(dialog, warning);
     await click(dialog, "Close");
 }
@@ -54,7 +54,9 @@ test("undeletes in place of a newer topic, and that one under another name", asy
     await click(page, "Undelete bills");
     await assert.rejects(submit(page, "Undelete"), /Topic 'bills' exists/);
     await page.getByLabel("Replace the topic that has this name").check();
-    await undelete(page, "replaced topic");
+    await submit(page, "Undelete");
+    await see(page, "the topic that is now named bills is deleted");
+    await undelete(page, "replaced topic", "Undelete anyway");
     await row(page, id).waitFor({ state: "detached" });
 
     await click(page, "Undelete bills");

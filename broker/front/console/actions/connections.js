@@ -3,7 +3,7 @@ import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { plural, printable } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { openDialog } from "../ui/dialog.js";
+import { openDialog, unchanged } from "../ui/dialog.js";
 import { notice } from "../ui/widgets.js";
 
 const NAMED_MAX = 10;
@@ -38,6 +38,9 @@ export function closeConnections(filter) {
         },
         submit: async () => {
             const { matched, problems } = await call("POST /v1/connections/close", { body: filter });
+            if (!matched && !problems.length) {
+                return unchanged("no such connection is open");
+            }
             const summary = `Closed ${plural(matched, "connection")}`;
             return problems.length ? { tone: "warn", summary, detail: incompleteNotice(problems) } : summary;
         },

@@ -3,7 +3,7 @@ import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { dateTime, duration } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { openDialog } from "../ui/dialog.js";
+import { openDialog, warning } from "../ui/dialog.js";
 import { checkbox, field, input } from "../ui/form.js";
 
 const PARTITIONS_MAX = 10000; // DELETED_PARTITIONS_MAX of broker/base/metadata/deleted_topics.h.
@@ -57,13 +57,14 @@ export function undeleteTopic({ name, id, deletedMs }) {
             field("retention.ms", input("retention", { type: "number", min: -1, placeholder: "Unchanged" }),
                 "Older records are deleted once the topic is back. -1 keeps all."),
         ],
+        warn: async values => values.replace && warning(`the topic that is now named ${values.name.trim()} is deleted.`),
         submit: async values => {
             const configs = values.retention ? { "retention.ms": values.retention } : undefined;
             const body = { id, newName: values.name.trim(), replace: Boolean(values.replace), configs };
             const undeleted = await call("POST /v1/deleted-topics/{topic}/undelete", { params: { topic: name }, body });
 
             const summary = `Undeleted topic ${undeleted.name}`;
-            const detail = undeleted.warnings.map(warning => h("p", null, warning));
+            const detail = undeleted.warnings.map(text => h("p", null, text));
             return detail.length ? { tone: "warn", summary, detail } : summary;
         },
     });

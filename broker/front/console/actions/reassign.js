@@ -2,7 +2,7 @@
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, plural } from "../lib/format.js";
-import { openDialog } from "../ui/dialog.js";
+import { openDialog, unchanged, warning } from "../ui/dialog.js";
 import { field, input, parseIds, textArea } from "../ui/form.js";
 import { table } from "../ui/table.js";
 import { requireAll } from "./topics.js";
@@ -26,6 +26,11 @@ function parsePlan(topic, text) {
     });
 }
 
+/** @param {Api.Routes["POST /v1/reassignments"]["response"]} result */
+function changedMoves({ partitions }) {
+    return partitions.filter(move => String(move.current) !== String(move.replicas));
+}
+
 /**
  * @param {string} [topic] Without it, the dialog asks for one.
  * @param {Api.TopicPartition[]} [current]
@@ -47,8 +52,9 @@ export function reassign(topic, current = []) {
                 "One partition per line, then its brokers. The first is the preferred leader."),
         ],
         preview: async values => {
-            const changed = (await send(values, true)).partitions.filter(move => String(move.current) !== String(move.replicas));
-            return [h("strong", null, `${plural(changed.length, "partition")} would change`), changed.length > 0 && table({
+            const changed = changedMoves(await send(values, true));
+            const warnings = [...new Set(changed.flatMap(move => move.warnings))].map(text => warning(text));
+            return [warnings, h("strong", null, `${plural(changed.length, "partition")} would change`), changed.length > 0 && table({
                 label: "Preview", rows: changed, key: move => move.partition,
                 columns: [
                     { title: "Partition", cell: move => move.partition },
@@ -60,8 +66,8 @@ export function reassign(topic, current = []) {
             })];
         },
         submit: async values => {
-            await send(values, false);
-            return "Started the reassignment";
+            const changed = changedMoves(await send(values, false));
+            return changed.length ? "Started the reassignment" : unchanged("the partitions have these replicas already");
         },
     });
 }

@@ -1,10 +1,11 @@
 // The dialogs that register a schema and delete a subject.
-import { call } from "../lib/api.js";
+import { asApiError, call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { navigate } from "../lib/router.js";
+import { differencesView } from "../schemas/differences.js";
 import { TYPE_NAMES } from "../schemas/text.js";
-import { openDialog } from "../ui/dialog.js";
+import { Refusal, openDialog, unchanged } from "../ui/dialog.js";
 import { field, input, optionalNumber, parsePairs, select, textArea } from "../ui/form.js";
 
 /** @typedef {Record<string, string>} Values */
@@ -34,6 +35,22 @@ export function schemaBody({ type, schema, references }) {
 }
 
 /**
+ * @param {string} subject
+ * @param {ReturnType<typeof schemaBody>} body
+ */
+async function register(subject, body) {
+    try {
+        return await call("POST /v1/subjects/{subject}/versions", { params: { subject }, body });
+    } catch (error) {
+        if (asApiError(error).code !== "INCOMPATIBLE_SCHEMA") {
+            throw error;
+        }
+        const verdict = await call("POST /v1/subjects/{subject}/compatibility", { params: { subject }, body }).catch(() => null);
+        throw verdict?.messages.length ? new Refusal(`The schema is not compatible with subject ${subject}.`, differencesView(verdict)) : error;
+    }
+}
+
+/**
  * @param {string} subject It is empty for a new one.
  * @param {Values} draft
  */
@@ -47,8 +64,13 @@ export function registerSchema(subject = "", draft = {}) {
         ],
         submit: async values => {
             const name = values.subject.trim();
-            const { id, version } = await call("POST /v1/subjects/{subject}/versions", { params: { subject: name }, body: schemaBody(values) });
+            const before = await call("GET /v1/subjects/{subject}", { params: { subject: name } }).catch(() => null);
+            const { id, version } = await register(name, schemaBody(values));
+
             navigate(["schemas", name]);
+            if (version !== null && before?.versions.includes(version)) {
+                return unchanged(`this schema is version ${version} of ${name} already`);
+            }
             return `Registered ${version === null ? name : `version ${version} of ${name}`} with id ${id}`;
         },
     });

@@ -3,7 +3,7 @@ import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { navigate } from "../lib/router.js";
-import { openDialog } from "../ui/dialog.js";
+import { openDialog, unchanged, warning } from "../ui/dialog.js";
 import { field, fieldRow, input, optionalNumber, parseIds, parsePairs, select, textArea } from "../ui/form.js";
 import { recentClientsNote } from "./connections.js";
 import { undeleteNote } from "./deleted_topics.js";
@@ -101,9 +101,13 @@ export function deleteRecords(topic) {
         ],
         submit: async values => {
             const body = { offset: optionalNumber(values.offset) ?? -1, partitions: chosenPartitions(values) };
+            const before = await call("GET /v1/topics/{topic}", { params: { topic } });
             const { partitions } = await call("POST /v1/topics/{topic}/delete-records", { params: { topic }, body });
             requireAll(partitions);
-            return `Deleted records in ${plural(partitions.length, "partition")}`;
+
+            const starts = new Map(before.partitions.map(row => [row.partition, row.startOffset]));
+            const cut = partitions.filter(row => row.startOffset !== starts.get(row.partition));
+            return cut.length ? `Deleted records in ${plural(cut.length, "partition")}` : unchanged("there is no record before that offset");
         },
     });
 }
@@ -119,6 +123,7 @@ export function electLeaders(topic) {
                 ? h("p.bad", null, "A partition without a leader gets one that is out of sync. Acknowledged records can be lost.")
                 : h("p", null, "The first replica of each partition becomes its leader if it is in sync."),
         ],
+        warn: async values => values.type === "unclean" && warning("records that only the former leader has are lost for good."),
         submit: async values => {
             const type = values.type === "unclean" ? "unclean" : "preferred";
             const { partitions } = await call("POST /v1/topics/{topic}/elect-leaders", { params: { topic }, body: { type, partitions: chosenPartitions(values) } });

@@ -2,9 +2,10 @@
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { plural, sentence } from "../lib/format.js";
+import { param, setParams } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
-import { openDialog } from "../ui/dialog.js";
-import { checkbox, field, fieldRow, input, select } from "../ui/form.js";
+import { openDialog, unchanged } from "../ui/dialog.js";
+import { checkbox, exactName, field, fieldRow, input, select } from "../ui/form.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { addButton, badge, button, empty, facts, loaded, muted, pageHead } from "../ui/widgets.js";
 
@@ -44,6 +45,11 @@ function aclFields({ resourceType = "TOPIC" }) {
     ];
 }
 
+/** @param {Api.Acl} acl */
+function keyOf(acl) {
+    return [acl.principal, acl.resourceType, acl.resourceName, acl.patternType, acl.operation, acl.permission, acl.host].join("\n");
+}
+
 function createAcls() {
     openDialog({
         title: "Create ACL",
@@ -56,15 +62,18 @@ function createAcls() {
             if (!acls.length) {
                 throw new Error("Choose at least one operation.");
             }
+
+            const existing = new Set((await call("GET /v1/acls", { params: { principal } })).acls.map(keyOf));
+            const added = acls.filter(acl => !existing.has(keyOf(acl)));
             await call("POST /v1/acls", { body: { acls } });
-            return `Created ${plural(acls.length, "ACL")}`;
+            return added.length ? `Created ${plural(added.length, "ACL")}` : unchanged("these ACLs exist already");
         },
     });
 }
 
 /** @param {Api.Acl} acl */
 function resource({ resourceType, resourceName, patternType }) {
-    return [muted(sentence(resourceType)), " ", h("span.mono", null, resourceName), " ", patternType === "PREFIXED" && badge("Prefixed")];
+    return [muted(sentence(resourceType)), " ", h("span.mono", null, exactName(resourceName)), " ", patternType === "PREFIXED" && badge("Prefixed")];
 }
 
 /** @param {Api.Acl} acl */
@@ -74,25 +83,28 @@ function deleteAcl(acl) {
         action: "Delete ACL",
         danger: true,
         body: () => facts([
-            ["Principal", acl.principal], ["Host", acl.host], ["Permission", sentence(acl.permission)],
+            ["Principal", exactName(acl.principal)], ["Host", acl.host], ["Permission", sentence(acl.permission)],
             ["Operation", sentence(acl.operation)], ["Resource", resource(acl)],
         ]),
-        submit: async () => `Deleted ${plural((await call("DELETE /v1/acls", { params: acl })).acls.length, "ACL")}`,
+        submit: async () => {
+            const { acls } = await call("DELETE /v1/acls", { params: acl });
+            return acls.length ? `Deleted ${plural(acls.length, "ACL")}` : unchanged("the ACL was deleted already");
+        },
     });
 }
 
 /** @param {Api.Acl[]} acls */
 function aclTable(acls) {
-    const key = (/** @type {Api.Acl} */ acl) =>
-        [acl.principal, acl.resourceType, acl.resourceName, acl.patternType, acl.operation, acl.permission, acl.host].join("\n");
+    const user = param("user");
+    const applying = acls.filter(({ principal }) => !user || principal === `User:${user}` || principal === "User:*");
     return pagedTable({
         label: "ACLs",
         stacked: true,
-        rows: acls.filter(acl => matchesFilter(acl.principal, acl.resourceName, acl.host)).sort((a, b) => key(a) < key(b) ? -1 : 1),
-        key,
-        none: noMatch() ?? empty("No ACLs", "Only super.users have access, unless allow.everyone.if.no.acl.found is set."),
+        rows: applying.filter(acl => matchesFilter(acl.principal, acl.resourceName, acl.host)).sort((a, b) => keyOf(a) < keyOf(b) ? -1 : 1),
+        key: keyOf,
+        none: noMatch() ?? empty(user ? `No ACL applies to User:${user}` : "No ACLs", "Only super.users have access, unless allow.everyone.if.no.acl.found is set."),
         columns: [
-            { title: "Principal", kind: "text", cell: acl => acl.principal },
+            { title: "Principal", kind: "text", cell: acl => exactName(acl.principal) },
             { title: "Permission", cell: acl => badge(sentence(acl.permission), acl.permission === "ALLOW" ? "good" : "bad") },
             { title: "Operation", cell: acl => sentence(acl.operation) },
             { title: "Resource", kind: "name", cell: resource },
@@ -100,6 +112,11 @@ function aclTable(acls) {
             { title: "Actions", kind: "buttons", cell: acl => button("Delete", () => deleteAcl(acl), "small quiet danger", `Delete ${sentence(acl.operation)} on ${acl.resourceName} for ${acl.principal}`) },
         ],
     });
+}
+
+function userFilter() {
+    return param("user") && h("div.actions", null, muted(`Those that apply to User:${param("user")}`),
+        button("Show all", () => setParams({ user: null, page: null }), "small"));
 }
 
 export function aclsPage() {
@@ -110,6 +127,6 @@ export function aclsPage() {
         h("section.card", null, disabled
             ? empty("Authorization is off", "Every client may do everything. To use ACLs, set super.users and this in the server.properties of every node:",
                 "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
-            : [toolbar(filterBox("Filter by principal or resource")), loaded(list, ({ acls }) => aclTable(acls))]),
+            : [toolbar(filterBox("Filter by principal or resource"), userFilter()), loaded(list, ({ acls }) => aclTable(acls))]),
     ];
 }

@@ -3,8 +3,8 @@ import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, byteRate, rate } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { openDialog } from "../ui/dialog.js";
-import { field, fieldRow, input, optionalNumber, select } from "../ui/form.js";
+import { openDialog, unchanged } from "../ui/dialog.js";
+import { exactName, field, fieldRow, input, optionalNumber, select } from "../ui/form.js";
 import { unreachableNotice } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { addButton, badge, button, empty, loaded, muted, pageHead } from "../ui/widgets.js";
@@ -26,7 +26,7 @@ const LIMITS = [
 
 /** @param {Api.QuotaEntity} entity */
 function entityName(entity) {
-    return Object.entries(entity).map(([part, name]) => `${ENTITY_PARTS[part]} ${name ?? "<default>"}`).join(", ");
+    return Object.entries(entity).map(([part, name]) => `${ENTITY_PARTS[part]} ${exactName(name ?? "<default>")}`).join(", ");
 }
 
 /** @param {string[]} parts Of an entity. */
@@ -50,7 +50,10 @@ function editQuota(quota) {
         submit: async values => {
             const parts = partsOf(values);
             const entity = quota?.entity ?? Object.fromEntries(parts.map(part => [part, values[part] || null]));
-            const limits = limitsFor(parts).filter(({ name }) => values[name] || quota?.values[name] !== undefined);
+            const limits = limitsFor(parts).filter(({ name }) => optionalNumber(values[name]) !== quota?.values[name]);
+            if (!limits.length && quota) {
+                return unchanged("no limit was edited");
+            }
             if (!limits.length) {
                 throw new Error("Enter at least one limit.");
             }
@@ -61,14 +64,14 @@ function editQuota(quota) {
 }
 
 /** @param {Quota} quota */
-function deleteQuota({ entity, values }) {
+function deleteQuota({ entity }) {
     openDialog({
         title: `Delete the quota of ${entityName(entity)}?`,
         action: "Delete quota",
         danger: true,
         body: () => h("p", null, "Its clients get the default quota, or none if there is no default."),
         submit: async () => {
-            await call("PATCH /v1/quotas", { body: { entity, values: Object.fromEntries(Object.keys(values).map(name => [name, null])) } });
+            await call("PATCH /v1/quotas", { body: { entity, values: Object.fromEntries(limitsFor(Object.keys(entity)).map(({ name }) => [name, null])) } });
             return `Deleted the quota of ${entityName(entity)}`;
         },
     });

@@ -4,8 +4,8 @@ import { h } from "../lib/dom.js";
 import { whole } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
-import { openDialog } from "../ui/dialog.js";
-import { field, input, select } from "../ui/form.js";
+import { openDialog, warning } from "../ui/dialog.js";
+import { checkbox, exactName, field, input, select } from "../ui/form.js";
 import { cairnCommand } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { addButton, badge, button, empty, loaded, pageHead } from "../ui/widgets.js";
@@ -14,39 +14,82 @@ import { addButton, badge, button, empty, loaded, pageHead } from "../ui/widgets
 
 const MECHANISMS = /** @type {const} */ (["SCRAM-SHA-256", "SCRAM-SHA-512"]);
 
+/** @param {User} user */
+function mechanismsOf(user) {
+    return user.credentials.map(credential => credential.mechanism);
+}
+
+/** @param {string[]} preset The mechanisms that are chosen at first. */
+function passwordFields(preset) {
+    return [
+        field("Password", input("password", { type: "password", required: true, autocomplete: "new-password" })),
+        field("Mechanism", select("mechanism", [["", "Both"], ...MECHANISMS.map(name => /** @type {[string, string]} */ ([name, name]))],
+            { value: preset.length === 1 ? preset[0] : "" })),
+    ];
+}
+
 /**
- * @param {string | null} user null: the dialog asks for a new one.
- * @param {User[]} existing
+ * @param {string} user
+ * @param {Record<string, string>} values
  */
-function setPassword(user, existing) {
+function putPassword(user, { password, mechanism, force }) {
+    return call("PUT /v1/users/{user}", { params: { user }, body: { password, mechanism: MECHANISMS.find(known => known === mechanism), force: Boolean(force) } });
+}
+
+/** @param {User} user */
+function lockoutFields(user) {
+    return user.usedByNodes && [
+        h("p.bad", null, "The nodes log in to each other as this user. Without its password the cluster stops serving, also after a restart."),
+        checkbox("force", "Force it: the nodes no longer need this password"),
+    ];
+}
+
+function createUser() {
     openDialog({
-        title: user === null ? "Create user" : `Change the password of ${user}`,
-        action: user === null ? "Create" : "Change password",
-        body: () => [
-            user === null && field("Name", input("name", { required: true })),
-            field("Password", input("password", { type: "password", required: true, autocomplete: "new-password" })),
-            field("Mechanism", select("mechanism", [["", "Both"], ...MECHANISMS.map(name => /** @type {[string, string]} */ ([name, name]))])),
-        ],
-        submit: async ({ name, password, mechanism }) => {
-            if (existing.some(other => other.name === name)) {
-                throw new Error(`User ${name} exists already. Use “Change password” in its row.`);
+        title: "Create user",
+        action: "Create",
+        body: () => [field("Name", input("name", { required: true })), passwordFields([])],
+        submit: async values => {
+            const { users } = await call("GET /v1/users");
+            if (users.some(other => other.name === values.name)) {
+                throw new Error(`User ${values.name} exists already. Use “Change password” in its row.`);
             }
-            await call("PUT /v1/users/{user}", { params: { user: user ?? name }, body: { password, mechanism: MECHANISMS.find(known => known === mechanism) } });
-            return user === null ? `Created user ${name}` : `Changed the password of ${user}`;
+            await putPassword(values.name, values);
+            return `Created user ${values.name}`;
         },
     });
 }
 
-/** @param {string} user */
+/** @param {User} user */
+function changePassword(user) {
+    openDialog({
+        title: `Change the password of ${user.name}`,
+        action: "Change password",
+        body: () => [passwordFields(mechanismsOf(user)), lockoutFields(user)],
+        warn: async ({ mechanism }) => {
+            const kept = mechanism && mechanismsOf(user).find(other => other !== mechanism);
+            return kept && warning(`the old password still logs in with ${kept}. Choose Both to end that.`);
+        },
+        submit: async values => {
+            await putPassword(user.name, values);
+            return `Changed the password of ${user.name}`;
+        },
+    });
+}
+
+/** @param {User} user */
 function deleteUser(user) {
     openDialog({
-        title: `Delete user ${user}?`,
+        title: `Delete user ${user.name}?`,
         action: "Delete user",
         danger: true,
-        body: () => h("p", null, "Its SCRAM credentials are deleted, so it can no longer log in with them, and its connections are closed. Its ACLs and quotas stay."),
-        submit: async () => {
-            await call("DELETE /v1/users/{user}", { params: { user } });
-            return `Deleted user ${user}`;
+        body: () => [
+            h("p", null, "Its SCRAM credentials are deleted, so it can no longer log in with them, and its connections are closed. Its ACLs and quotas stay."),
+            lockoutFields(user),
+        ],
+        submit: async ({ force }) => {
+            await call("DELETE /v1/users/{user}", { params: { user: user.name, force: Boolean(force) } });
+            return `Deleted user ${user.name}`;
         },
     });
 }
@@ -59,17 +102,17 @@ function userTable(users) {
         key: user => user.name,
         none: noMatch() ?? (!users.length && empty("No SCRAM users", "Create one with the button above, or from a shell:", cairnCommand("user", "add", "alice"))),
         columns: [
-            { title: "Name", kind: "name", cell: user => user.name },
+            { title: "Name", kind: "name", cell: user => [exactName(user.name), " ", user.usedByNodes && badge("Used by the nodes", "accent")] },
             {
                 title: "Mechanisms", kind: "wide",
                 cell: user => h("span.chips", null, user.credentials.map(({ mechanism, iterations }) => h("span", { title: `${whole(iterations)} iterations` }, badge(mechanism)))),
             },
-            { title: "Access", kind: "wide", cell: user => h("a", { href: href(["acls"], { q: `User:${user.name}` }) }, "ACLs") },
+            { title: "Access", kind: "wide", cell: user => h("a", { href: href(["acls"], { user: user.name }) }, "ACLs") },
             {
                 title: "Actions", kind: "buttons",
-                cell: ({ name }) => [
-                    button("Change password", () => setPassword(name, []), "small quiet", `Change password of ${name}`),
-                    button("Delete", () => deleteUser(name), "small quiet danger", `Delete ${name}`),
+                cell: user => [
+                    button("Change password", () => changePassword(user), "small quiet", `Change password of ${user.name}`),
+                    button("Delete", () => deleteUser(user), "small quiet danger", `Delete ${user.name}`),
                 ],
             },
         ],
@@ -79,7 +122,7 @@ function userTable(users) {
 export function usersPage() {
     const list = watch("GET /v1/users");
     return [
-        pageHead({ title: "Users", actions: addButton("Create user", () => setPassword(null, list.data?.users ?? [])) }),
+        pageHead({ title: "Users", actions: addButton("Create user", createUser) }),
         h("section.card", null, toolbar(filterBox("Filter users")), loaded(list, ({ users }) => userTable(users))),
     ];
 }

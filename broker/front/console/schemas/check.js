@@ -6,19 +6,10 @@ import { redraw } from "../lib/redraw.js";
 import { viewState } from "../lib/watch.js";
 import { readForm } from "../ui/form.js";
 import { button, empty, errorNotice, notice } from "../ui/widgets.js";
+import { differencesView } from "./differences.js";
 import { printReferences, schemaLines } from "./text.js";
 
 /** @typedef {{values: Record<string, string>, verdict?: Api.Compatibility, error?: import("../lib/api.js").ApiError}} Check */
-
-/** @param {string} message In Confluent's form, where the differences are followed by the old version, its text and the level. */
-function messageView(message) {
-    const [, rule, description] = /^\{errorType:'(\w+)', description:'(.*)'\}$/s.exec(message) ?? [];
-    const [, version] = /^\{oldSchemaVersion: (\d+)\}$/.exec(message) ?? [];
-    if (rule) {
-        return h("li", null, description, " ", h("code", null, rule));
-    }
-    return !/^\{(oldSchema|validateFields):/.test(message) && h("li", null, version ? `It was compared with version ${version}.` : message);
-}
 
 /**
  * @param {Api.Subject} subject
@@ -33,7 +24,7 @@ function verdictView({ name, compatibility }, { values, verdict }) {
     if (verdict.compatible) {
         return notice("good", h("strong", null, "Compatible "), `by ${level}. `, button("Register it", () => registerSchema(name, values), "small"));
     }
-    return notice("warn", h("strong", null, "Not compatible "), `by ${level}.`, h("ul", null, verdict.messages.map(messageView)));
+    return notice("warn", h("strong", null, "Not compatible "), `by ${level}.`, differencesView(verdict));
 }
 
 /**

@@ -3,7 +3,7 @@ import { asApiError } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { bytes, duration } from "../lib/format.js";
 import { param } from "../lib/router.js";
-import { openDialog } from "./dialog.js";
+import { openDialog, warning } from "./dialog.js";
 import { field, input } from "./form.js";
 import { filterBox, filterSwitch, matchesFilter, noMatch, pagedTable, toolbar } from "./table.js";
 import { badge, button, empty, loaded, muted } from "./widgets.js";
@@ -28,7 +28,14 @@ const SOURCES = {
     DEFAULT_CONFIG: "Default",
     UNKNOWN: "Unknown",
 };
-const DELETES_RECORDS = /retention\.(ms|bytes|hours|minutes)$|cleanup\.policy$/;
+const DELETES_RECORDS = /retention\.(ms|bytes|hours|minutes)$|cleanup\.policy$|^remote\.(storage|backup)\.enable$/;
+/** @type {Record<string, string>} What else a change can cost, which has no count. */
+const RISKS = {
+    "deleted.topic.retention.ms": "a shorter time also erases the topics that are deleted already, for good.",
+    "remote.backup.delete.delay.ms": "a shorter time deletes the backup's past for good.",
+    "offsets.retention.minutes": "a shorter time deletes the offsets of idle groups.",
+    "unclean.leader.election.enable": "while this is true, a replica that is out of sync can become the leader, and acknowledged records can be lost.",
+};
 
 /**
  * "(7 d)" for a retention.ms of 604800000.
@@ -43,19 +50,17 @@ function inUnits({ name, value }) {
 }
 
 /**
- * Returns null if the change is about to delete no record.
+ * Returns null if the change takes effect and is about to delete nothing.
  * @param {ConfigOwner} owner
- * @param {Api.PreviewedConfigs["configs"]} configs
+ * @param {string} name
+ * @param {string | null} value
  * @param {AbortSignal} signal
  */
-async function deletionWarning(owner, configs, signal) {
-    if (!owner.preview || !Object.keys(configs).some(name => DELETES_RECORDS.test(name))) {
-        return null;
-    }
-
-    const warning = await owner.preview({ configs }, signal).then(preview => preview.warning,
-        error => `this change may delete records that cannot be counted: ${asApiError(error).message}`);
-    return warning && h("p.warn", null, h("strong", null, "Warning: "), warning);
+async function changeWarning(owner, name, value, signal) {
+    const found = await owner.preview?.({ configs: { [name]: value } }, signal).then(preview => preview.warning ?? preview.note,
+        error => DELETES_RECORDS.test(name) && `this change may delete records that cannot be counted: ${asApiError(error).message}`);
+    const text = found || (value !== "false" && Object.hasOwn(RISKS, name) && RISKS[name]);
+    return text ? warning(text) : null;
 }
 
 /**
@@ -72,7 +77,7 @@ function editConfig(owner, config) {
                 config?.default && `Default: ${config.default}`),
             DELETES_RECORDS.test(config?.name ?? values.name ?? "") && h("p.warn", null, "This config can make brokers delete records for good."),
         ],
-        warn: (values, closed) => deletionWarning(owner, { [config?.name ?? values.name.trim()]: values.value }, closed),
+        warn: (values, closed) => changeWarning(owner, config?.name ?? values.name.trim(), values.value, closed),
         submit: async values => {
             const name = config?.name ?? values.name.trim();
             await owner.change({ configs: { [name]: values.value } });
@@ -92,7 +97,7 @@ function resetConfig(owner, { name }) {
         danger: true,
         body: () => h("p", null, `The value that is set for ${owner.name} is removed, and the default applies.`,
             DELETES_RECORDS.test(name) && " This can make brokers delete records for good."),
-        warn: (values, closed) => deletionWarning(owner, { [name]: null }, closed),
+        warn: (values, closed) => changeWarning(owner, name, null, closed),
         submit: async () => {
             await owner.change({ configs: { [name]: null } });
             return `Reset ${name} of ${owner.name}`;
@@ -122,9 +127,9 @@ export function configsCard(owner) {
                 { title: "Source", kind: "wide", cell: config => config.source === "DEFAULT_CONFIG" ? muted("Default") : badge(SOURCES[config.source], isOwn(config) ? "accent" : "") },
                 {
                     title: "Actions", kind: "buttons",
-                    cell: config => config.readOnly ? muted("Read-only") : [
+                    cell: config => [
                         isOwn(config) && button("Reset", () => resetConfig(owner, config), "small quiet", `Reset ${config.name}`),
-                        button("Edit", () => editConfig(owner, config), "small quiet", `Edit ${config.name}`),
+                        config.readOnly ? muted("Read-only") : button("Edit", () => editConfig(owner, config), "small quiet", `Edit ${config.name}`),
                     ],
                 },
             ],

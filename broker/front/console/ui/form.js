@@ -54,6 +54,11 @@ export function fieldRow(...fields) {
     return h("div.field-row", null, fields);
 }
 
+/** @param {string} name A stored one. Quotes show the white space at its ends. */
+export function exactName(name) {
+    return name === name.trim() ? name : `“${name}”`;
+}
+
 /** @param {HTMLFormElement} form */
 export function readForm(form) {
     return Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]));

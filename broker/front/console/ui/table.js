@@ -91,15 +91,19 @@ export function pager(total, name = "page") {
     const offset = pageOffset(name);
     const page = offset / PAGE_SIZE + 1;
     const pages = Math.max(1, Math.ceil(total / PAGE_SIZE));
+    if (page > pages) { // Its rows have gone.
+        setParams({ [name]: pages > 1 ? pages : null });
+    }
+
     /** @type {(label: string, to: number) => View} */
     const turn = (label, to) => h("button.small", {
         type: "button",
         "aria-disabled": to < 1 || to > pages, // A disabled button would lose the focus.
         onclick: () => to >= 1 && to <= pages && setParams({ [name]: to > 1 ? to : null }),
     }, label);
-    return (pages > 1 || page > 1) && h("div.card-foot", null,
+    return pages > 1 && h("div.card-foot", null,
         muted(`${whole(Math.min(total, offset + 1))}–${whole(Math.min(total, offset + PAGE_SIZE))} of ${whole(total)}`),
-        h("div.actions", null, turn("Previous", Math.min(pages, page - 1)), turn("Next", page + 1)));
+        h("div.actions", null, turn("Previous", page - 1), turn("Next", page + 1)));
 }
 
 /**
