@@ -38,7 +38,7 @@ fuzz) wanted="$build $tests clang libclang-rt-dev" ;; # libFuzzer is only recomm
 bench) wanted="$build $tests curl iproute2 linux-perf" ;; # perf tells where the time goes when an aim is missed.
 drill) wanted="$build $tests iproute2 iptables e2fsprogs xfsprogs" ;;
 node) require_node && exit ;;
-console) require_node && wanted="$build chromium nginx" ;;
+console) require_node && wanted="$build chromium nginx python3" ;;
 screenshots) require_node && wanted="$build chromium fonts-inter pngquant" ;;
 engine) wanted=$engine ;; # To run the image.
 debian) wanted=$debian ;; # To make a bare Debian.

@@ -49,3 +49,8 @@ export function see(scope, text) {
 export function row(page, text) {
     return page.getByRole("row").filter({ hasText: text });
 }
+
+/** The figure with this label, among those at the top of a page. */
+export function stat(page, label) {
+    return page.locator(".stats > div").filter({ has: page.locator(`dt:text-is("${label}")`) });
+}

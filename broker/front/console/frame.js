@@ -9,7 +9,10 @@ import { loginPage } from "./pages/login.js";
 import { sections } from "./routes.js";
 import { dialogView } from "./ui/dialog.js";
 import { icon, logo } from "./ui/icons.js";
+import { isMetadataStale } from "./ui/kafka.js";
 import { button, empty, link, notice, pageHead, status, toastView } from "./ui/widgets.js";
+
+const SEARCH_INTERVAL_MS = 2000;
 
 function groupsView() {
     const groups = session.account?.groups ?? [];
@@ -45,7 +48,32 @@ function side(current) {
         sideFoot()));
 }
 
+/**
+ * A console that is up although the page cannot use it. Nodes accept only the pages of brokers whose URL they know.
+ * The browser hides such a refusal, but tells whether there was any response.
+ */
+function refusingConsole() {
+    return viewState("refusing console", ended => {
+        const found = { url: "" };
+        const urls = [session.url, ...(session.info?.consoles ?? []).map(other => other.url)].filter(url => URL.parse(url)?.origin !== location.origin);
+        const search = async () => {
+            const options = /** @type {RequestInit} */ ({ mode: "no-cors", cache: "no-store", signal: AbortSignal.timeout(SEARCH_INTERVAL_MS) });
+            found.url = await Promise.any(urls.map(url => fetch(`${url}/livez`, options).then(() => url))).catch(() => "");
+            redraw();
+        };
+        const timer = setInterval(() => void search(), SEARCH_INTERVAL_MS);
+        ended.addEventListener("abort", () => clearInterval(timer));
+        void search();
+        return found;
+    }).url;
+}
+
 function connectionNotice() {
+    const other = session.unreachable && refusingConsole();
+    if (other) {
+        return notice("warn", h("strong", null, "This page's node is gone. "), "What you see may be out of date. Another node is up: continue at ",
+            h("a", { href: `${other}/${location.hash}` }, other), ".");
+    }
     if (session.unreachable) {
         return notice("bad", h("strong", null, "No node responds. "), "What you see may be out of date. The console keeps trying.");
     }
@@ -53,6 +81,11 @@ function connectionNotice() {
         h("strong", null, `Node ${session.failedNode} stopped responding. `),
         `The console continues on node ${session.info?.node}. To reload the page, use `,
         h("a", { href: `${session.url}/${location.hash}` }, session.url), ".");
+}
+
+function controllerNotice() {
+    return !session.unreachable && isMetadataStale() && notice("warn", h("strong", null, "No active controller. "),
+        "Leaders and replicas are shown as they were last recorded, and may have failed since.");
 }
 
 function readOnlyNotice() {
@@ -82,7 +115,7 @@ export function frame() {
         h("div.frame", null,
             button("Skip to the content", () => document.querySelector("main")?.focus(), "skip unseen"),
             side(path[0]),
-            h("main", { tabindex: -1 }, connectionNotice(), readOnlyNotice(), h("div.page", { key: href(path.slice(0, 2)) }, page(path)))),
+            h("main", { tabindex: -1 }, connectionNotice(), controllerNotice(), readOnlyNotice(), h("div.page", { key: href(path.slice(0, 2)) }, page(path)))),
         dialogView(),
         toastView(),
     ];

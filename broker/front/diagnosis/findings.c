@@ -71,9 +71,9 @@ void diagnose_unknown_lag(struct diagnosis *diagnosis, int32_t groups)
 {
     if (groups)
         vec_push(&diagnosis->unchecked, TEXT(diagnosis,
-                                             "the lag of %d groups: it needs Describe on the group, Read on "
+                                             "the lag of %lld %s: it needs Describe on the group, Read on "
                                              "its topics, and a response from their leaders",
-                                             groups));
+                                             COUNTED(groups, "group", "groups")));
 }
 
 void diagnose_dedicated_controllers(struct diagnosis *diagnosis,
@@ -98,8 +98,9 @@ void diagnose_mirror_responses(struct diagnosis *diagnosis, int32_t responses, i
     if (error)
         diagnose_failed_check(diagnosis, STR("the mirrors"), error);
     else if (missing > 0)
-        diagnose_failed_check(diagnosis, TEXT(diagnosis, "the mirrors on %d brokers", missing),
-                              KE_NETWORK_EXCEPTION);
+        diagnose_failed_check(
+            diagnosis, TEXT(diagnosis, "the mirrors on %lld %s", COUNTED(missing, "broker", "brokers")),
+            KE_NETWORK_EXCEPTION);
 }
 
 /* ---- brokers ---- */
@@ -208,9 +209,14 @@ static int32_t count_out_of_sync(struct diagnosis *diagnosis, const struct diagn
     int32_t count = 0;
     for (int32_t i = 0; i < partition->replica_count; i++) {
         int32_t id = partition->replicas[i];
+        if (partition->leader < 0 && find_broker(diagnosis, id))
+            find_broker(diagnosis, id)->has_offline = true;
         if (ids_include(partition->isr, partition->isr_count, id) || is_catching_up(diagnosis, partition, id))
             continue;
-        count_one(diagnosis, &broker_of_replica(diagnosis, id)->out_of_sync, partition);
+
+        struct diagnosed_broker *broker = broker_of_replica(diagnosis, id);
+        count_one(diagnosis, &broker->out_of_sync, partition);
+        broker->factor_max = max_of(broker->factor_max, partition->replica_count - partition->adding_count);
         count++;
     }
     return count;
@@ -275,11 +281,11 @@ void diagnose_partition(struct diagnosis *diagnosis, const struct diagnosed_part
 static void report_out_of_sync(struct diagnosis *diagnosis, const struct diagnosed_broker *broker)
 {
     const char *meaning = "These partitions are under-replicated.";
-    struct str text =
-        TEXT(diagnosis, "broker %d is out of the ISR of %lld partitions, for example %.*s", broker->id,
-             (long long)broker->out_of_sync.count, STR_ARG(broker->out_of_sync.example));
+    struct str text = TEXT(diagnosis, "broker %d is out of the ISR of %lld %s, for example %.*s", broker->id,
+                           COUNTED(broker->out_of_sync.count, "partition", "partitions"),
+                           STR_ARG(broker->out_of_sync.example));
     if (broker->is_fenced)
-        diagnosis_add(diagnosis, text, meaning, diagnosis_cure_for_fenced(diagnosis, broker->id));
+        diagnosis_add(diagnosis, text, meaning, diagnosis_cure_for_down(diagnosis, broker));
     else
         diagnosis_add_transient(
             diagnosis, text, meaning,
@@ -290,14 +296,12 @@ static void report_unregistered(struct diagnosis *diagnosis, const struct diagno
 {
     diagnosis_add(
         diagnosis,
-        TEXT(diagnosis, "broker %d is not registered but has replicas of %lld partitions, for example %.*s",
-             broker->id, (long long)broker->out_of_sync.count, STR_ARG(broker->out_of_sync.example)),
+        TEXT(diagnosis, "broker %d is not registered but has replicas of %lld %s, for example %.*s",
+             broker->id, COUNTED(broker->out_of_sync.count, "partition", "partitions"),
+             STR_ARG(broker->out_of_sync.example)),
         "These partitions stay under-replicated until a node with that id starts, or the replicas move to a "
         "broker that has none of them.",
-        TEXT(diagnosis,
-             "start broker %d and check its log; if it is permanently lost: cairn rebalance --exclude-broker "
-             "%d --execute",
-             broker->id, broker->id));
+        diagnosis_cure_for_down(diagnosis, broker));
 }
 
 void diagnose_partition_totals(struct diagnosis *diagnosis)
@@ -305,8 +309,9 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
     if (diagnosis->offline.count)
         diagnosis_add_transient(
             diagnosis,
-            TEXT(diagnosis, "%lld partitions are offline (no leader), for example %.*s",
-                 (long long)diagnosis->offline.count, STR_ARG(diagnosis->offline.example)),
+            TEXT(diagnosis, "%lld %s offline (no leader), for example %.*s",
+                 COUNTED(diagnosis->offline.count, "partition is", "partitions are"),
+                 STR_ARG(diagnosis->offline.example)),
             "Produce and fetch requests fail: no replica that has all committed records is online.",
             TEXT(
                 diagnosis,
@@ -319,16 +324,16 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
     if (diagnosis->unwritable.count)
         diagnosis_add_transient(
             diagnosis,
-            TEXT(diagnosis, "%lld partitions are under min ISR, for example %.*s",
-                 (long long)diagnosis->unwritable.count, STR_ARG(diagnosis->unwritable.example)),
+            TEXT(diagnosis, "%lld %s under min ISR, for example %.*s",
+                 COUNTED(diagnosis->unwritable.count, "partition is", "partitions are"),
+                 STR_ARG(diagnosis->unwritable.example)),
             "The ISR is smaller than min.insync.replicas: produce requests with acks=all fail.",
             STR("start the brokers that are down"));
     if (diagnosis->unwritable_by_move.count)
         diagnosis_add_transient(
             diagnosis,
-            TEXT(diagnosis,
-                 "%lld partitions are under min ISR until their reassignment ends, for example %.*s",
-                 (long long)diagnosis->unwritable_by_move.count,
+            TEXT(diagnosis, "%lld %s under min ISR until the reassignment ends, for example %.*s",
+                 COUNTED(diagnosis->unwritable_by_move.count, "partition is", "partitions are"),
                  STR_ARG(diagnosis->unwritable_by_move.example)),
             "They have fewer replicas than min.insync.replicas, so a new replica counts toward it at once: "
             "produce "
@@ -342,15 +347,16 @@ void diagnose_partition_totals(struct diagnosis *diagnosis)
     if (diagnosis->single_copy.count)
         vec_push(&diagnosis->notes,
                  TEXT(diagnosis,
-                      "%lld partitions have one replica although min.insync.replicas is higher, so acks=all "
+                      "%lld %s one replica although min.insync.replicas is higher, so acks=all "
                       "waits for one disk only, for example %.*s. See cairn help topic set-replication",
-                      (long long)diagnosis->single_copy.count, STR_ARG(diagnosis->single_copy.example)));
+                      COUNTED(diagnosis->single_copy.count, "partition has", "partitions have"),
+                      STR_ARG(diagnosis->single_copy.example)));
     if (diagnosis->moved)
         vec_push(&diagnosis->notes,
                  TEXT(diagnosis,
-                      "%lld partitions are not led by their preferred replica, as is normal after a restart. "
+                      "%lld %s not led by the preferred replica, as is normal after a restart. "
                       "To move the leadership back at once: cairn topic elect-leaders",
-                      (long long)diagnosis->moved));
+                      COUNTED(diagnosis->moved, "partition is", "partitions are")));
 }
 
 /* ---- groups ---- */

@@ -37,6 +37,8 @@ struct diagnosed_broker {
     bool is_fenced;
     bool has_due_certificate; /* That has been reported. */
     struct partition_tally out_of_sync;
+    int32_t factor_max; /* Of those partitions. */
+    bool has_offline;   /* One of its partitions has no leader. */
 };
 
 struct diagnosed_txns {   /* What the transaction coordinators have reported. */
@@ -95,6 +97,9 @@ void diagnosis_add_transient(struct diagnosis *diagnosis, struct str text, const
 /* Before any partition. */
 void diagnosis_add_broker(struct diagnosis *diagnosis, int32_t id, struct str rack, bool is_fenced);
 void diagnosis_free(struct diagnosis *diagnosis);
+
+/* The arguments for "%lld %s": a count, and the words that agree with it. */
+#define COUNTED(count, one, many) (long long)(count), (count) == 1 ? (one) : (many)
 
 /* The error code of any response; NULL stands for a request that got none. */
 #define diagnosis_error_of(response) ((response) ? (response)->error_code : (int16_t)KE_NETWORK_EXCEPTION)
@@ -162,6 +167,7 @@ void diagnose_balancer(struct diagnosis *diagnosis); /* After the last partition
 bool diagnosis_is_in_maintenance(const struct diagnosis *diagnosis, int32_t id);
 bool diagnosis_is_leaving(const struct diagnosis *diagnosis, int32_t id); /* It is being removed. */
 bool diagnosis_is_removed(const struct diagnosis *diagnosis, int32_t id); /* It is safe to stop. */
-struct str diagnosis_cure_for_fenced(struct diagnosis *diagnosis, int32_t id);
+/* For a broker that is fenced or not registered. */
+struct str diagnosis_cure_for_down(struct diagnosis *diagnosis, const struct diagnosed_broker *down);
 
 #endif

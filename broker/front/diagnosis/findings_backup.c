@@ -12,8 +12,8 @@ static void note_excluded(struct diagnosis *diagnosis, const struct describe_nod
     struct str example = facts->excluded_topics.count > 0
                              ? TEXT(", for example %.*s", STR_ARG(facts->excluded_topics.items->name))
                              : STR("");
-    vec_push(&diagnosis->notes, TEXT("%d topics are not backed up%.*s. To list them: cairn backup status",
-                                     facts->excluded, STR_ARG(example)));
+    vec_push(&diagnosis->notes, TEXT("%lld %s not backed up%.*s. To list them: cairn backup status",
+                                     COUNTED(facts->excluded, "topic is", "topics are"), STR_ARG(example)));
 }
 
 static void report_status(struct diagnosis *diagnosis, const struct backup_status *status)

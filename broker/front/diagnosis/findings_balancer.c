@@ -65,17 +65,36 @@ bool diagnosis_is_removed(const struct diagnosis *diagnosis, int32_t id)
     return diagnosis->balancer && removal_progress_of(diagnosis->balancer, id).state == REMOVAL_SAFE;
 }
 
-struct str diagnosis_cure_for_fenced(struct diagnosis *diagnosis, int32_t id)
+static int32_t count_usable_brokers(const struct diagnosis *diagnosis)
 {
-    const struct describe_balancer_response_broker *broker = status_of_broker(diagnosis, id);
+    int32_t count = 0;
+    for (size_t i = 0; i < diagnosis->brokers.count; i++) {
+        const struct diagnosed_broker *broker = &diagnosis->brokers.items[i];
+        count += !broker->is_fenced && !diagnosis_is_leaving(diagnosis, broker->id);
+    }
+    return count;
+}
 
-    if (!broker)
-        return TEXT(
-            "restart broker %d; if it is permanently lost: cairn rebalance --exclude-broker %d --execute", id,
-            id);
-    if (broker->is_removing)
+struct str diagnosis_cure_for_down(struct diagnosis *diagnosis, const struct diagnosed_broker *down)
+{
+    int32_t id = down->id;
+    const struct describe_balancer_response_broker *broker = status_of_broker(diagnosis, id);
+    const char *start =
+        TEXT(down->is_fenced ? "restart broker %d" : "start broker %d and check its log", id).data;
+
+    if (broker && broker->is_removing)
         return TEXT("broker %d is being removed; to follow that: cairn rebalance --status", id);
-    return TEXT("restart broker %d; if it is permanently lost: cairn broker remove %d", id, id);
+    if (down->has_offline || diagnosis->lacks_quorum)
+        return TEXT("%s; its replicas cannot move while %s", start,
+                    down->has_offline ? "some have no leader to copy from" : "there is no active controller");
+    if (down->factor_max > count_usable_brokers(diagnosis))
+        return TEXT(
+            "%s; if it is permanently lost, add a broker, as the others are too few to take its replicas",
+            start);
+    if (!broker || !down->is_fenced)
+        return TEXT("%s; if it is permanently lost: cairn rebalance --exclude-broker %d --execute", start,
+                    id);
+    return TEXT("%s; if it is permanently lost: cairn broker remove %d", start, id);
 }
 
 /* ---- notes and findings ---- */
@@ -84,7 +103,7 @@ static const char *duration_text(struct diagnosis *diagnosis, int64_t ms)
 {
     if (ms > 2 * (int64_t)MINUTE_MS)
         return TEXT("%lld minutes", (long long)((ms - 1) / MINUTE_MS + 1)).data;
-    return TEXT("%lld seconds", (long long)((ms + SECOND_MS - 1) / SECOND_MS)).data;
+    return TEXT("%lld %s", COUNTED((ms + SECOND_MS - 1) / SECOND_MS, "second", "seconds")).data;
 }
 
 static const char *bytes_left_text(struct diagnosis *diagnosis, int64_t bytes)
@@ -119,8 +138,8 @@ static void note_moves(struct diagnosis *diagnosis, const struct describe_balanc
 
     for (int32_t i = 0; i < status->replications.count && i < REPLICATIONS_LISTED; i++) {
         const struct describe_balancer_response_replication *change = &status->replications.items[i];
-        NOTE("the replication factor of topic %.*s is changing to %d; %d partitions are left",
-             STR_ARG(change->topic), change->replication_factor, change->partitions_left);
+        NOTE("the replication factor of topic %.*s is changing to %d; %lld %s left", STR_ARG(change->topic),
+             change->replication_factor, COUNTED(change->partitions_left, "partition is", "partitions are"));
     }
     if (status->replications.count > REPLICATIONS_LISTED)
         NOTE("the replication factors of %d more topics are changing: cairn rebalance --status",
@@ -139,7 +158,8 @@ static void note_removal(struct diagnosis *diagnosis, int32_t id)
     else if (removal.state == REMOVAL_SAFE)
         NOTE("broker %d is being removed and has no replicas; it is safe to stop", id);
     else
-        NOTE("broker %d is being removed and still has %lld replicas", id, (long long)removal.replicas_left);
+        NOTE("broker %d is being removed and still has %lld %s", id,
+             COUNTED(removal.replicas_left, "replica", "replicas"));
 }
 
 static void note_broker(struct diagnosis *diagnosis, const struct describe_balancer_response_broker *broker)
@@ -177,7 +197,8 @@ void diagnose_balancer(struct diagnosis *diagnosis)
     const struct describe_balancer_response *status = diagnosis->balancer;
     if (!status) {
         if (diagnosis->reassigned)
-            NOTE("%lld partitions are being reassigned", (long long)diagnosis->reassigned);
+            NOTE("%lld %s being reassigned",
+                 COUNTED(diagnosis->reassigned, "partition is", "partitions are"));
         return;
     }
 

@@ -74,9 +74,10 @@ void diagnose_mirror(struct diagnosis *diagnosis, const struct viewed_mirror *mi
                 name));
     if (found.troubled)
         diagnosis_add(diagnosis,
-                      arena_printf(arena, "mirror %s cannot copy %d partitions, for example %.*s-%d: %.*s",
-                                   name, found.troubled_count, STR_ARG(found.troubled->topic->name),
-                                   found.troubled->index, STR_ARG(found.troubled->status->problem)),
+                      arena_printf(arena, "mirror %s cannot copy %lld %s, for example %.*s-%d: %.*s", name,
+                                   COUNTED(found.troubled_count, "partition", "partitions"),
+                                   STR_ARG(found.troubled->topic->name), found.troubled->index,
+                                   STR_ARG(found.troubled->status->problem)),
                       "They fall behind the source. The mirror keeps trying.",
                       arena_printf(arena, "`cairn mirror describe %s` shows each cause", name));
     if (found.slowest && found.slowest->status->lag_ms > LAG_MS)

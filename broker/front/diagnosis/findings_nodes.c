@@ -156,7 +156,7 @@ void diagnose_node(struct diagnosis *diagnosis, int32_t broker, const struct des
             STR("if the broker started recently, wait; otherwise check its network path to the store"));
     if (node->hidden_topics > 0 && !diagnosis->has_hidden_topics) {
         diagnosis->has_hidden_topics = true;
-        diagnose_failed_check(diagnosis, TEXT("%d topics", node->hidden_topics),
+        diagnose_failed_check(diagnosis, TEXT("%lld %s", COUNTED(node->hidden_topics, "topic", "topics")),
                               KE_TOPIC_AUTHORIZATION_FAILED);
     }
 }

@@ -79,8 +79,8 @@ static void report_voters(struct diagnosis *diagnosis, const struct rack *rack)
 static void report_shared_racks(struct diagnosis *diagnosis, const struct partition_tally *tally)
 {
     struct str text =
-        TEXT("%lld partitions have two replicas in one rack and none in another, for example %.*s",
-             (long long)tally->count, STR_ARG(tally->example));
+        TEXT("%lld %s two replicas in one rack and none in another, for example %.*s",
+             COUNTED(tally->count, "partition has", "partitions have"), STR_ARG(tally->example));
     if (diagnosis->reassigned > 0)
         vec_push(&diagnosis->notes,
                  TEXT("%.*s. Check again when the reassignments have ended", STR_ARG(text)));
@@ -108,8 +108,9 @@ void diagnose_racks(struct diagnosis *diagnosis)
     if (in_one->count)
         diagnosis_add_transient(
             diagnosis,
-            TEXT("%lld partitions have their whole ISR in one rack, for example %.*s",
-                 (long long)in_one->count, STR_ARG(in_one->example)),
+            TEXT("%lld %s whole ISR in one rack, for example %.*s",
+                 COUNTED(in_one->count, "partition has its", "partitions have their"),
+                 STR_ARG(in_one->example)),
             "Their replicas in other racks are out of sync, so the loss of that rack takes them offline.",
             STR("start the brokers that are down, and check the network between the racks"));
 }

@@ -21,6 +21,9 @@ struct node_report {
         contacts;   /* Id of a broker or quorum leader -> int64_t: its last sign of life in the quorum. */
     int32_t leader; /* The last one known; -1: none. */
     bool leader_resigned;
+    int32_t epoch;     /* Of `leader`. */
+    bool had_contact;  /* A leader that the process knows only from its disk proves no quorum. */
+    int64_t quorum_ms; /* The last election or contact in the quorum. */
 };
 
 struct node_report *node_report_new(struct health *health, bool keeps_samples)
@@ -55,6 +58,8 @@ void node_report_on_contact(struct health *health, int32_t id)
 {
     struct node_report *report = health->report;
     int64_t *contact_ms = map_get_int(&report->contacts, id);
+    report->had_contact = true;
+    report->quorum_ms = env_now(health->runtime->env);
     if (!contact_ms) {
         if (id != report->leader && !image_broker(health->view->image, id))
             return;
@@ -69,6 +74,11 @@ static int64_t silence_in_quorum(const struct health *health, int32_t id)
 {
     const int64_t *contact_ms = map_get_int(&health->report->contacts, id);
     return contact_ms && id != health->runtime->id ? env_now(health->runtime->env) - *contact_ms : -1;
+}
+
+int64_t node_report_quorum_silence_ms(const struct health *health)
+{
+    return health->report->had_contact ? env_now(health->runtime->env) - health->report->quorum_ms : -1;
 }
 
 static int64_t silence_of_broker(const struct health *health, int32_t id)
@@ -114,17 +124,25 @@ void node_report_on_leader(struct health *health, int32_t id, int32_t epoch)
     int64_t silent_ms = silence_in_quorum(health, report->leader);
     if (id < 0)
         return;
-    if (id != report->leader && silent_ms >= 0)
+
+    bool replaces = id != report->leader && silent_ms >= 0, is_new = epoch > report->epoch;
+    if (!replaces)
+        silent_ms = is_new ? node_report_quorum_silence_ms(health) : -1;
+    if (silent_ms >= 0)
         report->elections[report->election_count++ % FAILOVERS_KEPT] =
             (struct describe_node_response_election){.epoch = epoch,
                                                      .leader_id = id,
-                                                     .previous_id = report->leader,
+                                                     .previous_id = replaces ? report->leader : id,
                                                      .controlled = report->leader_resigned,
                                                      .at_ms = env_wall(health->runtime->env),
                                                      .silent_ms = silent_ms};
+
+    if (is_new)
+        report->quorum_ms = env_now(health->runtime->env);
     if (id != report->leader && !image_broker(health->view->image, report->leader))
         mem_free(map_remove_int(&report->contacts, report->leader));
     report->leader = id;
+    report->epoch = epoch;
     report->leader_resigned = false;
 }
 

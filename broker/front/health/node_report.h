@@ -6,6 +6,9 @@
  * a second. Each node measures, by its own monotonic clock, how long a node had been silent when it was
  * fenced or replaced as the controller; rest_failovers.c takes the shortest silence.
  *
+ * ELECTIONS. One whose previous leader is the new one replaced no failed node. It only tells for how long
+ * this node was without an active controller.
+ *
  * OWNER: struct health. THREAD: the control loop.
  */
 #ifndef BROKER_HEALTH_NODE_REPORT_H
@@ -28,6 +31,9 @@ void node_report_on_record(struct health *health, const struct meta_record *reco
 void node_report_on_leader(struct health *health, int32_t id, int32_t epoch);
 void node_report_on_contact(struct health *health, int32_t id);
 void node_report_on_resigned(struct health *health, int32_t id);
+
+/* For how long this node has had no sign of a working quorum. -1: it never had one. */
+int64_t node_report_quorum_silence_ms(const struct health *health);
 
 /* Sets all but `console_url` and `requires_login`. Usage and tiers pause the data loops. */
 void node_report_describe(struct health *health, const struct describe_node_request *request,

@@ -7,6 +7,8 @@
 #include "broker/front/http/catalog_errors.h"
 #include "messages.h"
 
+#include <jansson.h>
+
 /* ---- steps ---- */
 
 static void run_step(struct rest_call *call, rest_step *step)
@@ -156,6 +158,11 @@ struct rest_answer *rest_ask(struct rest_call *call, int32_t broker, int16_t key
     return &question->answer;
 }
 
+static bool may_change(const struct rest_call *call)
+{
+    return !call->only_reads && !json_is_true(json_object_get(call->body, "dryRun"));
+}
+
 void *rest_require(struct rest_call *call, const struct rest_answer *answer)
 {
     const struct rest_link *link = map_get_int(&call->links, answer->broker);
@@ -167,17 +174,16 @@ void *rest_require(struct rest_call *call, const struct rest_answer *answer)
                   "try again if this node has just started",
                   answer->broker, kafka_error_name(link->act_as->error));
     else if (answer->err == ERR_TIMEOUT)
-        rest_fail(call, 504, "REQUEST_TIMED_OUT",
-                  "broker %d did not respond in time; a change may still take effect", answer->broker);
+        rest_fail(call, 504, "REQUEST_TIMED_OUT", "broker %d did not respond in time%s", answer->broker,
+                  may_change(call) ? "; a change may still take effect" : "");
     else if (answer->err == ERR_LIMIT)
         rest_fail(call, 413, "MESSAGE_TOO_LARGE", "the brokers' responses exceed %d bytes; ask for less",
                   REST_MEMORY_MAX);
     else if (answer->broker < 0)
         rest_fail(call, 503, "LEADER_NOT_AVAILABLE", "no broker is available for this request; try again");
     else
-        rest_fail(call, 503, "BROKER_NOT_AVAILABLE",
-                  "broker %d is down or has closed the connection; a change may have taken effect",
-                  answer->broker);
+        rest_fail(call, 503, "BROKER_NOT_AVAILABLE", "broker %d is down or has closed the connection%s",
+                  answer->broker, may_change(call) ? "; a change may have taken effect" : "");
     return NULL;
 }
 
@@ -287,6 +293,7 @@ void rest_dispatch(struct rest *rest, struct rest_client *client, const struct r
         rest_fail(call, 400, "INVALID_REQUEST", "%.*s takes no body", STR_ARG(request->method));
     call->handler = route->handler;
     call->body_text = request->body;
+    call->only_reads = str_is(request->method, "GET") || strstr(route->path, "/preview") != NULL;
     call->reads_doc = strcmp(route->path, REST_RECORDS_PATH) == 0;
     if (!call->ended)
         run_step(call, rest_start);

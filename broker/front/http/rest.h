@@ -121,6 +121,7 @@ struct rest_call {
     struct timer timer;
     bool streams;
     bool reads_doc;
+    bool only_reads; /* By its route. */
     bool is_for_catalog;
 };
 

@@ -41,6 +41,8 @@ static void describe(struct http_conn *conn, struct str user)
         json_out_text(&out, NULL, "oidc");
     json_out_end(&out);
     json_out_int(&out, "node", admin->runtime->id);
+    if (user.size >= 0)
+        json_out_bool(&out, "hasController", raft_known_leader(&admin->quorum->raft) >= 0);
     consoles_put_json(admin->consoles, &out, "consoles");
     session_reply(conn, &out);
 }

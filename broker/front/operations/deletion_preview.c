@@ -406,13 +406,28 @@ const char *count_accuracy_name(enum count_accuracy accuracy)
 }
 
 /* The units are spelled out, since retention.ms=7 is often meant as days. */
+static void put_span(struct buf *text, int64_t ms)
+{
+    static const struct {
+        int64_t ms;
+        const char *name;
+    } units[] = {
+        {86400000, "day"}, {3600000, "hour"}, {60000, "minute"}, {1000, "second"}, {1, "millisecond"}};
+
+    size_t i = 0;
+    while (i + 1 < countof(units) && (ms == 0 || ms % units[i].ms != 0))
+        i++;
+    buf_printf(text, "%lld %s%s", (long long)(ms / units[i].ms), units[i].name, ms == units[i].ms ? "" : "s");
+}
+
 static void put_reasons(struct buf *text, const struct retention_effect *effect)
 {
     const char *before = " (";
     char size[SIZE_TEXT];
 
     if (effect->ms >= 0) {
-        buf_printf(text, "%sit keeps records for %lld milliseconds", before, (long long)effect->ms);
+        buf_printf(text, "%sit keeps records for ", before);
+        put_span(text, effect->ms);
         before = "; ";
     }
     if (effect->bytes >= 0) {
@@ -480,10 +495,11 @@ static void finish(struct deletion_preview *self)
         buf_printf(&text, "%s that cannot be counted: %.*s",
                    most ? ", and may delete more" : "this change may delete records", STR_ARG(self->problem));
     put_backups(&text, self);
-    if (self->table_ms > 0)
-        buf_printf(&text,
-                   "%s lets the topic's table drop, for good, the rows that are older than %lld milliseconds",
-                   text.size ? ". It also" : "this change", (long long)self->table_ms);
+    if (self->table_ms > 0) {
+        buf_printf(&text, "%s lets the topic's table drop, for good, the rows that are older than ",
+                   text.size ? ". It also" : "this change");
+        put_span(&text, self->table_ms);
+    }
 
     if (text.size)
         self->warning = arena_str(self->arena, (struct str){(char *)text.data, (int32_t)text.size});

@@ -44,6 +44,24 @@ struct str table_problem_of(const struct describe_tables_response_table *table)
                                 : STR("the broker that writes it has not reported");
 }
 
+/* A writer reports its problem only as text. */
+bool table_is_waiting(const struct describe_tables_response_table *table)
+{
+    static const char *const CAUSES[] = {
+        "has no leader",     "NOT_LEADER_OR_FOLLOWER", "LEADER_NOT_AVAILABLE",
+        "_LEADER_EPOCH",     "OFFSET_NOT_AVAILABLE",   "NOT_CONTROLLER",
+        "REQUEST_TIMED_OUT", "does not respond",       "does not answer"};
+
+    struct str problem = table_problem_of(table);
+    if (str_empty(problem))
+        return false;
+
+    bool is_waiting = !table->has_report;
+    for (size_t i = 0; i < countof(CAUSES); i++)
+        is_waiting |= str_find(problem, CAUSES[i]) >= 0;
+    return is_waiting;
+}
+
 const char *table_mode_name(int mode)
 {
     static const char *const NAMES[TABLE_MODES] = {[TABLE_APPENDS] = "append",

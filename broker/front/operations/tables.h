@@ -12,6 +12,9 @@ void tables_sort(struct describe_tables_response *all); /* By name and status. *
 /* Why the table is not kept up to date although it should be. Null: nothing is wrong. */
 struct str table_problem_of(const struct describe_tables_response_table *table);
 
+/* Whether that problem passes by itself once the brokers are back, as after a restart. */
+bool table_is_waiting(const struct describe_tables_response_table *table);
+
 const char *table_mode_name(int mode);
 
 /* Why a deleted key's values may stay for ever. Null: `erasure_ms` has the limit. */

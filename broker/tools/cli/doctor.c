@@ -278,7 +278,8 @@ static void check_partitions(struct doctor *doctor)
 
     if (doctor->unread_configs)
         diagnose_failed_check(&doctor->diagnosis,
-                              TEXT(doctor, "min.insync.replicas of %d topics", doctor->unread_configs),
+                              TEXT(doctor, "min.insync.replicas of %lld %s",
+                                   COUNTED(doctor->unread_configs, "topic", "topics")),
                               doctor->config_error);
     diagnose_partition_totals(&doctor->diagnosis);
 }

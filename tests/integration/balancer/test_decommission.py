@@ -79,7 +79,7 @@ def test_replicas_of_a_lost_broker_are_reported_and_moved(clusters, state):
     name = "cairn_replicas_on_%s_brokers" % state
     assert metric(cluster.nodes[3], name) == 4
     finding, = [row for row in json.loads(cluster.run("doctor", "-o", "json").stdout) if "4 partitions" in row["finding"]]
-    assert finding["cure"].endswith("cairn broker remove 1" if state == "fenced" else "cairn rebalance --exclude-broker 1 --execute")
+    assert finding["cure"].endswith("add a broker, as the others are too few to take its replicas")
 
     complaint = cluster.cairn("rebalance", "--execute", status=1)
     assert "wide-0" in complaint and "under-replicated" in complaint

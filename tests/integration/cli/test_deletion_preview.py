@@ -101,7 +101,7 @@ def test_unsetting_goes_by_the_default_in_any_unit(clusters, default):
     cluster = clusters(1, **default)
     cluster.create("t", retention_ms=-1)
     fill(cluster, "t", old=3, new=4)
-    expected = f"this change deletes up to 3 of 7 records of topic t (it keeps records for {HOUR_MS} milliseconds)"
+    expected = "this change deletes up to 3 of 7 records of topic t (it keeps records for 1 hour)"
 
     assert warning(cluster, "unset", "retention.ms", "--topic", "t") == expected
     assert warning(cluster, "unset", "retention.ms", "--topic", "t") == ""

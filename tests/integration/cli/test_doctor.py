@@ -102,10 +102,10 @@ def test_denied_checks_are_findings(clusters):
                        allow_everyone_if_no_acl_found="true", **PATIENT)
     cluster.create("secret")
     cluster.cairn("acl", "add", "alice", "read", "--topic", "secret")
-    assert [row["finding"] for row in findings(cluster)] == ["1 topics could not be checked: TOPIC_AUTHORIZATION_FAILED"]
+    assert [row["finding"] for row in findings(cluster)] == ["1 topic could not be checked: TOPIC_AUTHORIZATION_FAILED"]
     cluster.cairn("acl", "add", "ANONYMOUS", "describe", "--topic", "secret")
     assert [row["finding"] for row in findings(cluster)] == [
-        "min.insync.replicas of 1 topics could not be checked: TOPIC_AUTHORIZATION_FAILED"]
+        "min.insync.replicas of 1 topic could not be checked: TOPIC_AUTHORIZATION_FAILED"]
 
 
 def test_a_dedicated_controller_is_named_as_not_checked(clusters):

@@ -58,7 +58,7 @@ def test_replicas_that_share_a_rack_are_reported_and_cured(clusters: Clusters) -
     expect_findings(cluster)
 
     cluster.place("t", "1:4:2,2:3:4")
-    finding, = expect_findings(cluster, "1 partitions have two replicas in one rack and none in another, for example t-0")
+    finding, = expect_findings(cluster, "1 partition has two replicas in one rack and none in another, for example t-0")
     expect_racks(cluster, ("a", [1, 4], [1], 0, 1, True), ("b", [2], [2], 1, 0, True), ("c", [3], [3], 0, 0, True))
 
     cluster.cairn(*shlex.split(finding["cure"])[1:])
@@ -78,8 +78,8 @@ def test_a_stopped_broker_is_a_finding_about_racks_only_if_an_isr_is_left_in_one
     cluster.nodes[2].start(broker_rack="b")
     cluster.wait_in_sync("spread")
     assert cluster.nodes[3].stop() == 0
-    texts = ["1 partitions have two replicas in one rack and none in another, for example t-0",
-             "1 partitions have their whole ISR in one rack, for example t-0"]
+    texts = ["1 partition has two replicas in one rack and none in another, for example t-0",
+             "1 partition has its whole ISR in one rack, for example t-0"]
     wait_for(lambda: [row["finding"] for row in report(cluster)["findings"] if "rack" in row["finding"]] == texts, "the findings")
 
 

@@ -80,7 +80,7 @@ def test_three_replicas_need_two_in_sync_and_two_need_one(clusters):
     assert write(cluster, "two").returncode == 0
     assert "NOT_ENOUGH_REPLICAS" in write(cluster, "three", 1).stderr
     assert cluster.partition("three")["eligible"] == [2]
-    assert "1 partitions are under min ISR, for example three-0" in cluster.run("doctor").stdout
+    assert "1 partition is under min ISR, for example three-0" in cluster.run("doctor").stdout
 
     # Beside an older release, all nodes go by its default.
     cluster.cairn("kafka-features", "downgrade", "--feature", "cairn.version=8")
@@ -106,5 +106,5 @@ def test_doctor_notes_a_single_replica_under_a_higher_minimum(clusters):
     cluster.create("t", replicas=1)
     assert "one replica" not in cluster.run("doctor").stderr
     cluster.cairn("config", "set", "min.insync.replicas=2", "--topic", "t")
-    wait_for(lambda: "1 partitions have one replica although" in cluster.run("doctor").stderr, "a note")
+    wait_for(lambda: "1 partition has one replica although" in cluster.run("doctor").stderr, "a note")
     cluster.cairn("doctor")

@@ -38,7 +38,7 @@ def test_min_isr_counts_for_no_more_than_the_replicas(clusters):
     assert "Topic: one" in cluster.cairn("kafka-topics", "--describe", "--under-min-isr-partitions")
 
     cluster.nodes[2].stop()
-    wait_for(lambda: "1 partitions are under min ISR, for example two-0" in cluster.run("doctor").stdout, "a finding")
+    wait_for(lambda: "1 partition is under min ISR, for example two-0" in cluster.run("doctor").stdout, "a finding")
     assert "underminisrpartitioncount 1\n" in cluster.nodes[1].get("/metrics")
 
 

@@ -143,7 +143,7 @@ def test_doctor_says_when_a_move_blocks_writes(clusters):
     cluster.cairn("config", "set", "min.insync.replicas=2", "--topic", "t")
     wait_for(lambda: gauge(cluster.nodes[1], "kafka_server_replicamanager_underminisrpartitioncount"), "the move to start")
 
-    expected = ["1 partitions are under min ISR until their reassignment ends, for example t-0"]
+    expected = ["1 partition is under min ISR until the reassignment ends, for example t-0"]
     wait_for(lambda: all([finding["finding"] for finding in findings] == expected and "topic t is changing to 2" in notes
                          for findings, notes in doctors(cluster)), "the finding")
 

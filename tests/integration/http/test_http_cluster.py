@@ -371,3 +371,28 @@ def test_mirrors_and_tiered_storage(shared: Cluster) -> None:
         wait_for(lambda: partitions() == [(10, 0), (10, 0)], "the copy")
     finally:
         cluster.end(failed=False)
+
+
+@pytest.mark.parametrize("survivor_leads", [True, False])
+def test_a_failure_without_a_quorum_lasts_as_long_as_the_outage(clusters: Callable[..., Cluster], survivor_leads: bool) -> None:
+    cluster = clusters(**FULL, **PATIENT)
+    cluster.place("t", "1:2:3,2:3:1,3:1:2")
+    leader = cluster.controller()
+    first, follower = (node for node in cluster.nodes.values() if node is not leader)
+    survivor, second = (leader, follower) if survivor_leads else (follower, leader)
+    api = CheckedApi(survivor)
+
+    first.kill()
+    latest_failover([survivor, second], lambda row: row["recoveredMs"])
+    second.kill()
+    dead_ms = now_ms()
+    ongoing, = wait_for(lambda: api.get("/v1/failovers")["outages"], "the outage")
+    assert ongoing["endMs"] is None and not Api(survivor).get("/v1/session")["hasController"]
+
+    down_ms = now_ms() - dead_ms
+    first.start()
+    second.start()
+    cluster.wait_ready()
+    failure = latest_failover([survivor], lambda row: row["node"] == second.id and row["recoveredMs"])
+    outage, = api.get("/v1/failovers")["outages"]
+    assert min(failure["waitedAtMostMs"], outage["endMs"] - outage["beginMs"]) >= down_ms - TRANSIT_MS

@@ -285,7 +285,7 @@ def test_only_a_shorter_retention_of_a_table_gets_a_warning(clusters, tmp_path):
     def warns(topic, hours):
         ms = max(int(hours * 3600000), -1)
         printed = cluster.run("config", "set", "--topic", topic, f"iceberg.retention.ms={ms}").stderr
-        return f"the rows that are older than {ms} milliseconds" in printed
+        return f"the rows that are older than {hours} hours" in printed
 
     assert [warns("t", hours) for hours in (3, 3, 4, 2, 0.5, -1, 5)] == [True, False, False, True, False, False, True]
     assert not warns("plain", 1)

@@ -3,6 +3,7 @@ import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { openDialog } from "../ui/dialog.js";
 import { checkbox, field, input } from "../ui/form.js";
+import { withCode } from "../ui/widgets.js";
 
 const MINUTE_MS = 60000;
 const MAINTENANCE_MINUTES_MAX = 7 * 24 * 60;
@@ -14,7 +15,7 @@ const MAINTENANCE_MINUTES_MAX = 7 * 24 * 60;
  * @returns {string | import("../ui/dialog.js").Report}
  */
 function outcome(summary, { warning }) {
-    return warning ? { tone: "warn", summary, detail: h("p", null, warning) } : summary;
+    return warning ? { tone: "warn", summary, detail: h("p", null, withCode(warning)) } : summary;
 }
 
 /** @param {number} id */
@@ -66,6 +67,16 @@ export function endMaintenance(id) {
         action: "End maintenance",
         body: () => h("p", null, "The broker leads its partitions again. If it is down, the balancer may replace its replicas."),
         submit: async () => outcome(`Ended the maintenance of broker ${id}`, await call("DELETE /v1/brokers/{id}/maintenance", { params: { id } })),
+    });
+}
+
+/** @param {number} id */
+export function endHold(id) {
+    openDialog({
+        title: `End the hold on repairs of broker ${id}?`,
+        action: "End hold",
+        body: () => h("p", null, "The hold remains from the broker's maintenance. Without it, the balancer may replace the broker's replicas if it is down."),
+        submit: async () => outcome(`Ended the hold on broker ${id}`, await call("DELETE /v1/brokers/{id}/maintenance", { params: { id } })),
     });
 }
 

@@ -67,20 +67,26 @@ export function hostAndPort({ host, port }) {
 }
 
 /**
- * @param {string[]} words The arguments of `cairn`.
+ * @param {string} command It begins with `cairn`, and is quoted for a shell.
  * @param {Listener[]} listeners Those of the brokers that are up.
  * @param {string} consoleHost
  */
-export function commandLine(words, listeners, consoleHost) {
+export function addressed(command, listeners, consoleHost) {
     const listener = bestListener(listeners, consoleHost);
-    const command = ["cairn", ...words];
 
     // A pod's name resolves only in Kubernetes. In the chart's pods, the environment names the address and the login.
     if (listener && reachOf(listener, consoleHost) === REACH.pod) {
         const [, pod, namespace] = POD_NAME.exec(listener.host.toLowerCase()) ?? [];
-        command.unshift("kubectl", "-n", namespace, "exec", "-i", pod, "--");
-    } else if (listener) {
-        command.push("--bootstrap-server", hostAndPort(listener));
+        return `kubectl -n ${namespace} exec -i ${pod} -- ${command}`;
     }
-    return command.map(shellQuoted).join(" ");
+    return listener ? `${command} --bootstrap-server ${shellQuoted(hostAndPort(listener))}` : command;
+}
+
+/**
+ * @param {string[]} words The arguments of `cairn`.
+ * @param {Listener[]} listeners
+ * @param {string} consoleHost
+ */
+export function commandLine(words, listeners, consoleHost) {
+    return addressed(["cairn", ...words].map(shellQuoted).join(" "), listeners, consoleHost);
 }

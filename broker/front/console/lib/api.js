@@ -71,6 +71,14 @@ async function errorOf(response) {
 }
 
 /**
+ * @param {Route} route
+ * @param {unknown} body
+ */
+function onlyReads(route, body) {
+    return /^GET |^POST .*\/(preview|compatibility)$/.test(route) || Object(body).dryRun === true;
+}
+
+/**
  * A read that gets no response is repeated at another node. A change is not: it may have been made.
  * @template {Route} R
  * @param {R} route
@@ -92,11 +100,11 @@ async function request(route, options) {
     if (!response || response.status === 401) {
         await probe();
     }
-    if (!response && method === "GET" && url !== session.url) {
+    if (!response && onlyReads(route, options.body) && url !== session.url) {
         return request(route, options);
     }
     if (!response) {
-        const advice = method === "GET" ? "" : " The change may have been made: check before you repeat it.";
+        const advice = onlyReads(route, options.body) ? "" : " The change may have been made: check before you repeat it.";
         throw new ApiError(0, "", `No response from ${url}.${advice}`);
     }
     if (!response.ok) {

@@ -41,7 +41,10 @@ function scaled(value, base, units) {
     if (typeof value !== "number") {
         return UNKNOWN;
     }
-    const power = Math.min(units.length - 1, Math.floor(Math.log(Math.max(1, value)) / Math.log(base) + 1e-9));
+    let power = 0;
+    while (power < units.length - 1 && Number(rounded(value / base ** power)) >= base) {
+        power++;
+    }
     return rounded(value / base ** power) + units[power];
 }
 
@@ -70,9 +73,9 @@ export function duration(ms) {
     if (typeof ms !== "number") {
         return UNKNOWN;
     }
-    /** @type {[number, string][]} */
-    const units = [[86400000, "d"], [3600000, "h"], [60000, "min"], [1000, "s"]];
-    const [size, unit] = units.find(([least]) => ms >= least) ?? [1, "ms"];
+    /** @type {[number, string, number][]} Each with its size, and how many of it make the next one. */
+    const units = [[1, "ms", 1000], [1000, "s", 60], [60000, "min", 60], [3600000, "h", 24]];
+    const [size, unit] = units.find(([each, , limit]) => Number(rounded(ms / each)) < limit) ?? [86400000, "d"];
     return `${rounded(Math.max(0, ms) / size)} ${unit}`;
 }
 

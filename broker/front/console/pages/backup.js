@@ -1,8 +1,8 @@
 // The continuous backup: its newest restorable point, what holds that back, and the topics that it leaves out.
 import { h } from "../lib/dom.js";
-import { bytes, dateTime, duration, plural, whole } from "../lib/format.js";
+import { UNKNOWN, bytes, dateTime, duration, plural, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { topicLink, unreachableNotice } from "../ui/kafka.js";
+import { advice, topicLink, unreachableNotice } from "../ui/kafka.js";
 import { pagedTable } from "../ui/table.js";
 import { card, empty, loaded, notice, pageHead, stats } from "../ui/widgets.js";
 
@@ -47,15 +47,21 @@ function excludedCard({ excluded, excludedCount }) {
 function stateNotice({ reason, remedy, problem, unreachable }, [title, tone]) {
     const heading = h("strong", null, `${title}: `);
     if (tone !== "good") {
-        return notice(tone, heading, `${reason}.`, remedy && ` What to do: ${remedy}.`);
+        return notice(tone, heading, `${reason}.`, remedy && advice(remedy, "What to do: "));
     }
     return problem || unreachable.length ? notice("info", heading, `${reason}.`) : notice("good", heading, "the backup is up to date.");
 }
 
 /** @param {Api.Backup} backup */
 function windowStat({ windowMs, windowStartMs, windowEndMs }) {
-    const span = windowStartMs === null || windowEndMs === null ? "Empty" : `${dateTime(windowStartMs)} to ${dateTime(windowEndMs)}`;
-    return { label: "Undo window", value: duration(windowMs), note: windowMs !== null && span };
+    const label = "Undo window";
+    if (windowMs === null) {
+        return { label, value: UNKNOWN };
+    }
+
+    const limit = `deleted records stay for ${duration(windowMs)}`;
+    return windowStartMs === null || windowEndMs === null ? { label, value: "Empty", note: limit }
+        : { label, value: duration(windowEndMs - windowStartMs), note: `${dateTime(windowStartMs)} to ${dateTime(windowEndMs)}; ${limit}` };
 }
 
 /** @param {Api.Backup} backup */

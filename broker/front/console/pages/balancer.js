@@ -1,10 +1,10 @@
 // The balancer: its state, why it is stalled, what it moves, and the brokers as it sees them.
-import { cancelMoves, resumeBalancer } from "../actions/balancer.js";
+import { cancelMoves, endHold, resumeBalancer } from "../actions/balancer.js";
 import { brokerList } from "../actions/reassign.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, byteRate, bytes, duration, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { brokerLink, cairnCommand, topicLink } from "../ui/kafka.js";
+import { advice, brokerLink, cairnCommand, topicLink } from "../ui/kafka.js";
 import { pagedTable, table } from "../ui/table.js";
 import { badge, button, card, command, loaded, meter, notice, pageHead, stats, status } from "../ui/widgets.js";
 
@@ -37,9 +37,9 @@ export function removalBadge(removal) {
     return removal in REMOVALS && badge(...REMOVALS[removal]);
 }
 
-/** @param {string} text It has commands between backticks. */
-function withCode(text) {
-    return text.split("`").map((part, index) => index % 2 ? h("code", null, part) : part);
+/** @param {Api.BalancerBroker} broker Its maintenance ends when it restarts, but the hold lasts. */
+export function holdButton({ id, inMaintenance, repairsHeldMs }) {
+    return !inMaintenance && repairsHeldMs > 0 && button("End hold", () => endHold(id), "small", `End the hold on repairs of broker ${id}`);
 }
 
 /** @param {Api.Balancer} balancer */
@@ -47,7 +47,7 @@ function notices({ enabled, paused, stalls }) {
     return [
         stalls.map(({ temporary, message, remedy }) => notice(temporary ? "info" : "bad",
             h("strong", null, temporary ? "Waiting: " : "Stalled: "), message,
-            remedy && h("p", null, h("strong", null, "What to do: "), withCode(remedy)))),
+            remedy && advice(remedy, h("strong", null, "What to do: ")))),
         enabled && paused && notice("warn", h("strong", null, "Paused: "), "lost replicas are not replaced until the balancer is resumed."),
         !enabled && notice("info", h("strong", null, "The balancer is off, "), "so it only moves replicas on request. To let it replace lost replicas and fill new brokers:",
             command(cairnCommand("config", "set", "balancer.enable=true", "--all-brokers"))),
@@ -81,12 +81,14 @@ function replicationsCard({ replications }) {
 }
 
 /** @param {Api.BalancerBroker} broker */
-function brokerCells({ fenced, removal, inMaintenance, repairsHeldMs, repairInMs }) {
+function brokerCells(broker) {
+    const { fenced, removal, inMaintenance, repairsHeldMs, repairInMs } = broker;
     return h("span.chips", null,
         fenced ? status("Fenced", "bad") : status("Up", "good"),
         removalBadge(removal),
         inMaintenance && badge("In maintenance", "warn"),
         repairsHeldMs > 0 && badge(`Repairs held for ${duration(repairsHeldMs)}`),
+        holdButton(broker),
         repairInMs !== null && repairInMs > 0 && badge(`Repair starts in ${duration(repairInMs)}`, "warn"));
 }
 

@@ -6,10 +6,11 @@ import { h } from "../lib/dom.js";
 import { UNKNOWN, bytes, duration, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { configsCard } from "../ui/configs.js";
+import { isMetadataStale } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { trafficCharts } from "../ui/traffic.js";
 import { badge, button, card, loaded, pageHead, stats, tabs } from "../ui/widgets.js";
-import { removalBadge } from "./balancer.js";
+import { holdButton, removalBadge } from "./balancer.js";
 import { brokerState, diskUse } from "./brokers.js";
 
 /** @param {string} id Or "default". */
@@ -48,7 +49,7 @@ function resources({ listeners, logDirs }) {
 function summary(broker) {
     return [
         stats(
-            { label: "Leaders", value: whole(broker.leaders) },
+            { label: "Leaders", value: whole(isMetadataStale() ? null : broker.leaders) },
             { label: "Replicas", value: whole(broker.replicas), note: broker.outOfSync ? `${whole(broker.outOfSync)} out of sync` : null },
             { label: "Connections", value: whole(broker.connections) },
             { label: "Memory", value: bytes(broker.memoryBytes) },
@@ -71,8 +72,13 @@ function summary(broker) {
 
 /** @param {Api.BrokerDetail} broker */
 function marks({ id, removing, inMaintenance }) {
-    const progress = removing ? watch("GET /v1/balancer", { limit: 0 }).data?.brokers.find(broker => broker.id === id) : null;
-    return [removing && removalBadge(progress?.removal ?? "draining"), inMaintenance && badge("In maintenance", "warn")];
+    const seen = watch("GET /v1/balancer", { limit: 0 }).data?.brokers.find(broker => broker.id === id);
+    const endsHold = seen && holdButton(seen);
+    return [
+        removing && removalBadge(seen?.removal ?? "draining"),
+        inMaintenance && badge("In maintenance", "warn"),
+        endsHold && [badge(`Repairs held for ${duration(seen.repairsHeldMs)}`), endsHold],
+    ];
 }
 
 /** @param {Api.BrokerDetail} broker */

@@ -3,7 +3,7 @@ import { bestListener, hostAndPort } from "../lib/address.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, byteRate, duration, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { brokerLink } from "../ui/kafka.js";
+import { brokerLink, isMetadataStale } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { badge, card, link, loaded, meter, pageHead, status } from "../ui/widgets.js";
 
@@ -13,7 +13,10 @@ export function brokerState({ state, responding, leaders }) {
         return state === "fenced" ? status("Fenced", "bad") : status("Shutting down", "warn");
     }
     // Who may not describe the cluster gets no figures, and no broker was asked.
-    return responding || leaders === null ? status("Up", "good") : status("Not responding", "warn");
+    if (leaders === null) {
+        return isMetadataStale() ? status("Unknown", "") : status("Up", "good");
+    }
+    return responding ? status("Up", "good") : status("Not responding", "warn");
 }
 
 /** @param {Api.Broker["logDirs"]} logDirs The fullest one counts. */
@@ -40,7 +43,7 @@ function brokerTable(brokers) {
                 brokerState(broker), broker.removing && badge("Being removed", "warn"), broker.inMaintenance && badge("In maintenance", "warn")) },
             { title: "Address", kind: "wide", cell: broker => clientAddress(broker) },
             brokers.some(broker => broker.rack) && { title: "Rack", kind: "wide", cell: broker => broker.rack },
-            { title: "Leaders", kind: "number", cell: broker => whole(broker.leaders) },
+            { title: "Leaders", kind: "number", cell: broker => whole(isMetadataStale() ? null : broker.leaders) },
             { title: "Replicas", kind: "number wide", cell: broker => [broker.outOfSync ? badge(`${whole(broker.outOfSync)} out of sync`, "warn") : null, " ", whole(broker.replicas)] },
             { title: "In", kind: "number wide", cell: broker => byteRate(broker.bytesInPerSec) },
             { title: "Out", kind: "number wide", cell: broker => byteRate(broker.bytesOutPerSec) },

@@ -3,7 +3,8 @@ import { h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { icon } from "../ui/icons.js";
-import { card, loaded, notice, pageHead } from "../ui/widgets.js";
+import { advice } from "../ui/kafka.js";
+import { card, loaded, notice, pageHead, withCode } from "../ui/widgets.js";
 
 export function doctorPage() {
     return [
@@ -13,11 +14,11 @@ export function doctorPage() {
                 ` found in ${plural(brokers, "broker")} and ${plural(topics, "topic")}${unchecked.length ? ", but not everything was checked" : ""}.`),
             findings.length > 0 && card({ title: "Problems" }, findings.map(({ finding, meaning, cure }) =>
                 h("div.finding", { key: finding }, h("span.warn", null, icon("warn")), h("div", null,
-                    h("h3", null, finding), h("p.muted", null, meaning), h("p", null, h("strong", null, "What to do: "), cure.startsWith("cairn ") ? h("code", null, cure) : cure))))),
+                    h("h3", null, withCode(finding)), h("p.muted", null, withCode(meaning)), advice(cure, h("strong", null, "What to do: ")))))),
             unchecked.length > 0 && card({ title: "Not checked" }, unchecked.map(what =>
-                h("div.finding", { key: what }, h("span.info", null, icon("info")), h("p", null, what)))),
+                h("div.finding", { key: what }, h("span.info", null, icon("info")), h("div", null, advice(what))))),
             notes.length > 0 && card({ title: "Notes" }, notes.map(note =>
-                h("div.finding", { key: note }, h("span.info", null, icon("info")), h("p", null, note)))),
+                h("div.finding", { key: note }, h("span.info", null, icon("info")), h("div", null, advice(note))))),
         ]),
     ];
 }

@@ -8,6 +8,8 @@ import { filterSwitch, table } from "../ui/table.js";
 import { recordsChart } from "../ui/traffic.js";
 import { badge, button, card, empty, loaded, muted, pageHead, status } from "../ui/widgets.js";
 
+/** @typedef {Api.Routes["GET /v1/failovers"]["response"]} History */
+
 const SHORTEST_WINDOW_MS = 60000;
 
 /** @param {Api.Failover} failover */
@@ -16,41 +18,47 @@ function startOf(failover) {
 }
 
 /**
- * A row for each node, in which the times that it was down are marked.
- * @param {Api.Failover[]} failovers
+ * A row for each node, in which the times that it was down are marked, and one for the quorum if that was lost.
+ * @param {History} history
  * @param {number[]} brokers
  * @param {number[]} range
  */
-function lanes(failovers, brokers, [fromMs, nowMs]) {
+function lanes({ failovers, outages, unreachable }, brokers, [fromMs, nowMs]) {
     const percent = (/** @type {number} */ ms) => `${Math.max(0, 100 * ms / (nowMs - fromMs)).toFixed(2)}%`;
     const nodes = [...new Set([...brokers, ...failovers.map(failover => failover.node)])].sort((a, b) => a - b);
+    /** @type {(kind: string, what: string, begin: number, end: number) => import("../lib/dom.js").View} */
+    const mark = (kind, what, begin, end) => end >= fromMs && h("i", {
+        class: kind,
+        title: `${what} from ${dateTime(begin)} for ${duration(end - begin)}`,
+        style: { right: percent(nowMs - end), width: percent(end - Math.max(fromMs, begin)) },
+    });
     /** @param {Api.Failover} failover */
-    const outage = failover => {
+    const down = failover => {
         // The return of a node that is no broker is not recorded.
         const end = failover.returnedMs ?? (failover.fencedMs === null ? failover.recoveredMs : null) ?? nowMs;
-        return end >= fromMs && h("i", {
-            key: failover.id,
-            class: failover.kind === "failure" ? "bad" : "warn",
-            title: `Down from ${dateTime(startOf(failover))} for ${duration(end - startOf(failover))}`,
-            style: { right: percent(nowMs - end), width: percent(end - Math.max(fromMs, startOf(failover))) },
-        });
+        return mark(failover.kind === "failure" ? "bad" : "warn", "Down", startOf(failover), end);
     };
+    const ongoing = outages.find(outage => outage.endMs === null);
     return h("div.lanes", { role: "img", "aria-label": "When each node was down; the failovers below have the details" },
-        nodes.map(node => [h("span", null, `Node ${node}`), h("div.lane", null, failovers.filter(failover => failover.node === node).map(outage))]));
+        nodes.map(node => [h("span", null, `Node ${node}`), h("div.lane", null,
+            failovers.filter(failover => failover.node === node).map(down),
+            ongoing && unreachable.includes(node) && mark("bad", "Not responding", ongoing.beginMs, nowMs))]),
+        outages.length > 0 && [h("span", null, "Quorum"), h("div.lane", null,
+            outages.map(({ beginMs, endMs }) => mark("bad", "No active controller", beginMs, endMs ?? nowMs)))]);
 }
 
 /**
  * The outages above the traffic, on one time axis.
- * @param {Api.Failover[]} failovers
+ * @param {History} past
  * @param {Api.Overview} overview
  */
-function timeline(failovers, { history, nowMs }) {
+function timeline(past, { history, nowMs, brokers: brokerCount }) {
     const brokers = watch("GET /v1/brokers").data?.brokers.map(broker => broker.id) ?? [];
     const recent = Math.min(nowMs - SHORTEST_WINDOW_MS, history[0]?.atMs ?? nowMs);
-    const first = Math.min(recent, ...failovers.map(startOf));
+    const first = Math.min(recent, ...past.failovers.map(startOf), ...past.outages.map(outage => outage.beginMs));
     const range = [param("all") ? first : recent, nowMs];
     const actions = [first < recent && filterSwitch("Since the first failover", "all"), status("Up", "good"), status("Shut down", "warn"), status("Failed", "bad")];
-    return h("div.timeline", null, card({ title: "Timeline", actions }, lanes(failovers, brokers, range), recordsChart(history, range)));
+    return h("div.timeline", null, card({ title: "Timeline", actions }, lanes(past, brokers, range), recordsChart(history, brokerCount, range)));
 }
 
 /** @param {Api.Failover} failover */
@@ -95,6 +103,25 @@ function failoverCard(failover) {
     }), h("div.card-foot", null, muted(`It was the leader of ${plural(failover.partitions, "partition")} and an in-sync follower of ${whole(failover.followed)}.`))));
 }
 
+/** @param {History["outages"][number]} outage */
+function outageCard({ beginMs, endMs }) {
+    return h("div", { key: endMs ?? "ongoing" }, card({
+        title: "No active controller",
+        note: dateTime(beginMs),
+        actions: endMs === null ? badge("In progress", "bad") : badge(`Lasted ${duration(endMs - beginMs)}`, "bad"),
+    }, h("div.card-foot", null, muted("Without a quorum, no broker is fenced and no leader is replaced."))));
+}
+
+/** @param {History} past */
+function cards({ failovers, outages }) {
+    const all = [
+        ...failovers.map(failover => ({ atMs: failover.atMs, view: failoverCard(failover) })),
+        ...outages.map(outage => ({ atMs: outage.endMs ?? Infinity, view: outageCard(outage) })),
+    ];
+    return all.length ? all.sort((a, b) => b.atMs - a.atMs).map(({ view }) => view)
+        : h("section.card", null, empty("No failovers", "When a node fails or shuts down, this page shows which brokers took over and how long that took."));
+}
+
 /** @param {object} data */
 function download(data) {
     const link = document.createElement("a");
@@ -110,12 +137,11 @@ export function failoversPage() {
     const overview = watch("GET /v1/overview").data;
     return [
         pageHead({ title: "Failovers", actions: list.data && button("Export JSON", () => download({ ...list.data, ...events.data })) }),
-        loaded(list, ({ failovers, unreachable }) => [
-            unreachableNotice(unreachable),
-            overview && timeline(failovers, overview),
+        loaded(list, past => [
+            unreachableNotice(past.unreachable),
+            overview && timeline(past, overview),
             h("div.columns", null,
-                h("div.stack", null, failovers.length ? failovers.map(failoverCard)
-                    : h("section.card", null, empty("No failovers", "When a node fails or shuts down, this page shows which brokers took over and how long that took."))),
+                h("div.stack", null, cards(past)),
                 card({ title: "Events" }, loaded(events, data => eventList(data.events)))),
         ]),
     ];

@@ -4,7 +4,7 @@ import { h } from "../lib/dom.js";
 import { plural, sentence, whole } from "../lib/format.js";
 import { param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
-import { cairnCommand, groupLink, groupState, lagCell, topicLink, unreachableNotice } from "../ui/kafka.js";
+import { cairnCommand, groupLink, groupState, lagCell, topicLink, unknownGroups, unreachableNotice } from "../ui/kafka.js";
 import { PAGE_SIZE, filterBox, noMatch, pageOffset, pager, table, toolbar } from "../ui/table.js";
 import { addButton, empty, loaded, muted, notice, pageHead } from "../ui/widgets.js";
 
@@ -29,7 +29,7 @@ export function groupTable({ groups, total, unreachable, complete }, none, sorta
             label: "Consumer groups",
             rows: groups,
             key: group => group.id,
-            none: complete ? none : empty("The groups are unknown"),
+            none: complete ? none : unknownGroups(),
             columns: [
                 { title: "Group", kind: "name", sort: sortable ? "id" : undefined, oneWay: true, cell: group => groupLink(group.id) },
                 { title: "State", cell: group => groupState(group.state) },

@@ -1,33 +1,60 @@
 // The mirrors that copy topics from other clusters.
 import { h } from "../lib/dom.js";
-import { UNKNOWN, seconds, sentence, sum, whole } from "../lib/format.js";
+import { UNKNOWN, plural, seconds, sentence, sum, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
 import { cairnCommand, topicLink, unreachableNotice } from "../ui/kafka.js";
 import { pagedTable } from "../ui/table.js";
-import { card, empty, facts, loaded, notice, pageHead, status } from "../ui/widgets.js";
+import { card, empty, facts, loaded, notice, pageHead, status, withCode } from "../ui/widgets.js";
 
 /** @typedef {Api.Mirror["topics"][number]} MirroredTopic */
+
+/**
+ * A node's state tells what was asked for, such as mirroring, and not whether that works.
+ * @param {string} state
+ * @param {MirroredTopic["partitions"]} partitions
+ */
+function stateOf(state, partitions, hasProblem = false) {
+    const stuck = partitions.filter(partition => partition.problem).length;
+    if (!stuck && !hasProblem) {
+        return status(sentence(state), state.toLowerCase() === "paused" ? "warn" : "good");
+    }
+    if (state.toLowerCase() !== "mirroring") {
+        return status(sentence(state), "bad");
+    }
+    return status(stuck === partitions.length ? "Failing" : "Partly failing", "bad");
+}
+
+/** @param {MirroredTopic["partitions"]} partitions One that cannot be copied may not know the source's end. */
+function recordLag(partitions) {
+    const isKnown = partitions.every(partition => !partition.problem);
+    const lag = sum(partitions, partition => partition.lagRecords);
+    if (lag === null || (!lag && !isKnown)) {
+        return "Unknown";
+    }
+    return `${isKnown ? "" : "≥ "}${plural(lag, "record")}`;
+}
 
 /** @param {MirroredTopic} topic */
 function topicState({ state, partitions, notes }) {
     const problem = partitions.find(partition => partition.problem);
     return [
-        status(sentence(state), problem ? "bad" : state.toLowerCase() === "paused" ? "warn" : "good"),
-        problem && h("small", null, `Partition ${problem.partition}: ${problem.problem}`),
+        stateOf(state, partitions),
+        problem && h("small", null, withCode(`Partition ${problem.partition}: ${problem.problem}`)),
         notes.slice(0, 3).map(note => h("small", null, `Partition ${note.partition}: ${note.text}`)),
     ];
 }
 
-/** @param {MirroredTopic} topic */
-function timeLag({ partitions }) {
+/** @param {MirroredTopic["partitions"]} partitions */
+function timeLag(partitions) {
     const known = partitions.map(partition => partition.lagSeconds).filter(lag => lag !== null);
-    return known.length ? seconds(known.reduce((most, lag) => Math.max(most, lag))) : UNKNOWN;
+    const most = known.reduce((one, other) => Math.max(one, other), 0);
+    return most || (known.length && partitions.every(partition => !partition.problem)) ? seconds(most) : UNKNOWN;
 }
 
 /** @param {Api.Mirror} mirror */
 function mirrorCard(mirror) {
-    const troubled = mirror.problems.length > 0 || mirror.failedPartitions > 0;
-    return h("div", { key: mirror.name }, card({ title: mirror.name, actions: status(sentence(mirror.state), troubled ? "bad" : mirror.state.toLowerCase() === "paused" ? "warn" : "good") },
+    const partitions = mirror.topics.flatMap(topic => topic.partitions);
+    return h("div", { key: mirror.name }, card({ title: mirror.name, actions: stateOf(mirror.state, partitions, mirror.problems.length > 0) },
         mirror.problems.map(problem => notice("warn", problem)),
         facts([
             ["Source", h("span.mono", null, mirror.configs.find(config => config.name === "bootstrap.servers")?.value ?? UNKNOWN)],
@@ -37,7 +64,8 @@ function mirrorCard(mirror) {
                 mirror.failedPartitions > 0 && h("span.bad", null, `, ${whole(mirror.failedPartitions)} failed`),
                 mirror.unknownPartitions > 0 && `, ${whole(mirror.unknownPartitions)} in an unknown state`,
             ]],
-            ["Lag", `${whole(mirror.lagRecords)} records, ${seconds(mirror.lagSeconds)}`],
+            ["Lag", recordLag(partitions)],
+            ["Time lag", timeLag(partitions)],
         ]),
         pagedTable({
             label: `Topics of mirror ${mirror.name}`,
@@ -48,8 +76,8 @@ function mirrorCard(mirror) {
                 { title: "Topic", kind: "name", cell: topic => topicLink(topic.name) },
                 { title: "State", kind: "text", cell: topicState },
                 { title: "Partitions", kind: "number wide", cell: topic => whole(topic.partitions.length) },
-                { title: "Lag", kind: "number", cell: topic => whole(sum(topic.partitions, partition => partition.lagRecords)) },
-                { title: "Time lag", kind: "number wide", cell: timeLag },
+                { title: "Lag", kind: "number", cell: topic => recordLag(topic.partitions) },
+                { title: "Time lag", kind: "number wide", cell: topic => timeLag(topic.partitions) },
             ],
         }, `page-${mirror.name}`)));
 }

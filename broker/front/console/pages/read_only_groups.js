@@ -2,7 +2,7 @@
 import { h } from "../lib/dom.js";
 import { plural, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { groupLink, groupState, rebalanceList, topicLink } from "../ui/kafka.js";
+import { groupLink, groupState, isMetadataStale, rebalanceList, topicLink, unknownGroups } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { card, empty, loaded, muted, pageHead, stats } from "../ui/widgets.js";
 
@@ -23,7 +23,7 @@ export function readOnlyGroupsPage() {
                 label: "Consumer groups",
                 rows: groups.filter(group => matchesFilter(group.id)),
                 key: group => group.id,
-                none: noMatch() ?? empty("No consumer groups"),
+                none: noMatch() ?? (isMetadataStale() ? unknownGroups() : empty("No consumer groups")),
                 columns: [
                     { title: "Group", kind: "name", cell: group => groupLink(group.id) },
                     { title: "State", cell: group => groupState(group.state ?? "Unknown") },

@@ -3,10 +3,11 @@ import { h } from "../lib/dom.js";
 import { byteRate, bytes, compact, duration, plural, rate, sum, whole } from "../lib/format.js";
 import { viewState, watch } from "../lib/watch.js";
 import { chart } from "../ui/chart.js";
-import { eventList, healthNotice } from "../ui/kafka.js";
+import { eventList, healthNotice, isMetadataStale } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { badge, card, loaded, notice, pageHead, stats, status } from "../ui/widgets.js";
 
+/** @import { Maybe } from "../lib/format.js" */
 /** @typedef {Api.Routes["GET /v1/cluster"]["response"]} Cluster */
 /** @typedef {"recordsIn" | "requests" | "bytesIn" | "bytesOut" | "replicaBytesIn" | "replicaBytesOut" | "cpuMs"} Counter */
 /** @typedef {{nowMs: number, self: Cluster["self"] & Record<Counter, number>}} Sample */
@@ -48,7 +49,9 @@ function nodeCharts({ self, nowMs }) {
     /** @type {(label: string, total: (node: Record<Counter, number>) => number) => import("../ui/chart.js").Series} */
     const perSecond = (label, total) => ({
         label,
-        values: later.map((sample, index) => Math.max(0, 1000 * (total(sample.self) - total(samples[index].self)) / (sample.nowMs - samples[index].nowMs))),
+        // The totals begin again when the node restarts.
+        values: later.map((sample, index) => sample.self.startedMs !== samples[index].self.startedMs ? null
+            : Math.max(0, 1000 * (total(sample.self) - total(samples[index].self)) / (sample.nowMs - samples[index].nowMs))),
     });
     return h("div.charts", null,
         chart({ title: "Messages and requests", times, format: rate, series: [perSecond("In", node => node.recordsIn), perSecond("Requests", node => node.requests)] }),
@@ -60,8 +63,19 @@ function nodeCharts({ self, nowMs }) {
         chart({ title: "CPU", times, format: value => typeof value === "number" ? `${compact(value)}%` : compact(value), series: [perSecond("Of one core", node => node.cpuMs / 10)] }));
 }
 
+/**
+ * @param {Cluster["brokers"][number]} broker
+ * @param {number} selfId
+ */
+function stateOf({ id, alive }, selfId) {
+    if (isMetadataStale() && id !== selfId) {
+        return status("Unknown", "");
+    }
+    return alive ? status("Up", "good") : status("Fenced", "bad");
+}
+
 /** @param {Cluster} cluster */
-function brokersCard({ brokers, controller, voters }) {
+function brokersCard({ brokers, controller, voters, self }) {
     return card({ title: "Brokers", note: voters.length > 0 ? `Quorum voters: ${voters.join(", ")}` : "" }, table({
         label: "Brokers",
         rows: brokers.toSorted((a, b) => a.id - b.id),
@@ -72,7 +86,7 @@ function brokersCard({ brokers, controller, voters }) {
                 cell: broker => [`Broker ${broker.id} `, broker.id === controller && badge("Controller", "accent"),
                     h("small", null, broker.listeners.join(", "), broker.rack && ` · rack ${broker.rack}`)],
             },
-            { title: "State", cell: broker => broker.alive ? status("Up", "good") : status("Fenced", "bad") },
+            { title: "State", cell: broker => stateOf(broker, self.id) },
             { title: "Leaders", kind: "number", cell: broker => whole(broker.leads) },
             { title: "Replicas", kind: "number wide", cell: broker => [whole(broker.replicas), broker.missing > 0 && h("small", null, `${whole(broker.missing)} out of sync`)] },
         ],
@@ -88,16 +102,17 @@ function overview(cluster) {
 
     const brokersUp = brokers.filter(broker => broker.alive).length;
     const controller = cluster.controller < 0 ? null : cluster.controller;
+    const known = (/** @type {Maybe} */ count, format = whole) => controller === null ? "Unknown" : format(count);
     const groups = watch("GET /v1/groups").data?.groups;
     return [
         healthNotice({ controller, brokers: brokers.length, brokersUp, offline, underReplicated }),
         stats(
-            { label: "Brokers up", value: brokersUp, note: `of ${brokers.length}`, tone: brokersUp < brokers.length && "bad" },
+            { label: "Brokers up", value: known(brokersUp), note: `of ${brokers.length}`, tone: brokersUp < brokers.length && "bad" },
             { label: "Active controller", value: controller === null ? "None" : `Node ${controller}`, note: `epoch ${cluster.epoch}`, tone: controller === null && "bad" },
             { label: "Topics", value: whole(cluster.topicCount), note: plural(cluster.partitions, "partition") },
-            { label: "Under-replicated", value: whole(underReplicated), tone: underReplicated > 0 && "warn" },
-            { label: "Offline partitions", value: whole(offline), tone: offline > 0 && "bad" },
-            { label: "Consumer lag", value: compact(groups && sum(groups, group => group.lag)), note: "records" }),
+            { label: "Under-replicated", value: known(underReplicated), tone: underReplicated > 0 && "warn" },
+            { label: "Offline partitions", value: known(offline), tone: offline > 0 && "bad" },
+            { label: "Consumer lag", value: known(groups && sum(groups, group => group.lag), compact), note: "records" }),
         h("p", null, h("strong", null, `Node ${self.id} `), h("span.muted", null,
             `Version ${self.version} · up ${duration(cluster.nowMs - self.startedMs)} · ${bytes(self.memory)} of memory · ${plural(self.connections, "connection")}`)),
         nodeCharts(cluster),

@@ -4,7 +4,7 @@ import { UNKNOWN, bytes, dateTime, duration, plural, seconds, sentence, whole } 
 import { watch } from "../lib/watch.js";
 import { cairnCommand } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
-import { badge, card, command, empty, facts, link, loaded, notice, pageHead, status } from "../ui/widgets.js";
+import { badge, card, copyButton, empty, facts, link, loaded, notice, pageHead, status } from "../ui/widgets.js";
 
 const GAP_REASONS = {
     deleted: "Deleted before the table had them",
@@ -20,9 +20,8 @@ const MODES = {
 
 /** @param {Api.Table} table */
 function statusOf(table) {
-    // Without a lag there is no report, as while its broker restarts.
     if (table.problem) {
-        return table.lagSeconds === null ? status("Not written", "warn") : status("Failing", "bad");
+        return table.waiting ? status("Waiting", "warn") : status("Failing", "bad");
     }
     return status(sentence(table.status.replaceAll("-", "_")), table.status === "active" ? "good" : "warn");
 }
@@ -100,7 +99,7 @@ function columnsCard({ id, columns = [] }) {
 
 /** @param {Api.Table} table */
 function tableCards(table) {
-    return h("div", { key: table.id },
+    return h("div.stack", { key: table.id },
         table.problem && notice("warn", table.problem),
         table.notes.map(note => notice("info", note)),
         card({ title: `Table ${table.id}`, actions: statusOf(table) }, facts([
@@ -114,7 +113,8 @@ function tableCards(table) {
         ])),
         gapsCard(table),
         columnsCard(table),
-        table.readers?.map(({ name, lines }) => card({ title: name }, lines.split("\n").map(line => command(line)))));
+        table.readers?.map(({ name, lines }) => card({ title: name, actions: copyButton(lines, `lines for ${name}`) },
+            h("pre.payload", { tabindex: 0 }, lines))));
 }
 
 /** @param {string} name */

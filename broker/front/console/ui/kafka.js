@@ -1,14 +1,20 @@
 // How Kafka's things look wherever they appear: replicas, states, health, events.
-import { commandLine } from "../lib/address.js";
+import { addressed, commandLine } from "../lib/address.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, dateTime, plural, recentTime, whole } from "../lib/format.js";
+import { session } from "../lib/session.js";
 import { watch } from "../lib/watch.js";
-import { badge, empty, link, notice, status } from "./widgets.js";
+import { badge, command, empty, link, notice, status, withCode } from "./widgets.js";
 
 /** @import { Tone } from "./widgets.js" */
 
 /** @type {Record<string, Tone>} */
 const EVENT_TONES = { "controller": "good", "in-service": "good", "isr-joined": "good", "isr-left": "warn", "fenced": "bad", "unclean": "bad" };
+
+/** Without an active controller, nothing records that a broker or a leader has failed. */
+export function isMetadataStale() {
+    return session.info?.hasController === false;
+}
 
 /** @param {string} name */
 export function topicLink(name) {
@@ -43,6 +49,9 @@ export function replicaLegend() {
 export function topicHealth({ offline, underReplicated }) {
     if (offline) {
         return status(`${whole(offline)} offline`, "bad");
+    }
+    if (isMetadataStale()) {
+        return status("Unknown", "");
     }
     return underReplicated ? status(`${whole(underReplicated)} under-replicated`, "warn") : status("In sync", "good");
 }
@@ -101,6 +110,10 @@ export function unreachableNotice(brokers) {
     return brokers && brokers.length > 0 && notice("warn", `No response from broker ${brokers.join(", ")}. The figures may be incomplete.`);
 }
 
+export function unknownGroups() {
+    return empty("The groups are unknown", "A broker that coordinates groups is down or does not respond.");
+}
+
 /** @param {{atMs: number, message: string, type: string}[]} events */
 export function eventList(events) {
     return events.length ? h("ol.events", null, events.map(({ atMs, message, type }) =>
@@ -117,11 +130,32 @@ export function rebalanceList(rebalances) {
     })) : empty("No rebalances");
 }
 
+function reachableListeners() {
+    const up = watch("GET /v1/brokers").data?.brokers.filter(broker => broker.state === "up") ?? [];
+    const responding = up.filter(broker => broker.responding);
+    return (responding.length ? responding : up).flatMap(broker => broker.listeners);
+}
+
 /**
  * A command line for this cluster.
  * @param {...string} words
  */
 export function cairnCommand(...words) {
-    const brokers = watch("GET /v1/brokers").data?.brokers ?? [];
-    return commandLine(words, brokers.filter(broker => broker.state === "up").flatMap(broker => broker.listeners), location.hostname);
+    return commandLine(words, reachableListeners(), location.hostname);
+}
+
+/**
+ * A node's advice, followed by its commands, ready to copy.
+ * @param {string} text A command is between backticks, or ends the text.
+ * @param {import("../lib/dom.js").View} [heading]
+ */
+export function advice(text, heading) {
+    const [, prose = text, last] = /^(|.*?(?::|\. See|\. Run) )(cairn .*)$/.exec(text) ?? [];
+    const ready = (/** @type {string} */ line) => command(/^cairn help |--help$/.test(line) ? line : addressed(line, reachableListeners(), location.hostname));
+    const quoted = [...prose.matchAll(/`(cairn [^`]+)`/g)].map(([, line]) => line).filter(line => line !== "cairn restore");
+
+    // The sentence that leads to the last command stays next to it.
+    const cut = last && quoted.length ? prose.lastIndexOf(". ") + 1 : 0;
+    const [first, lead] = cut ? [prose.slice(0, cut), prose.slice(cut)] : [prose, ""];
+    return [h("p", null, heading, withCode(first)), quoted.map(ready), lead && h("p", null, withCode(lead)), last && ready(last)];
 }

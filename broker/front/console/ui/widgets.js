@@ -117,12 +117,18 @@ export function copyButton(text, what, label = "Copy") {
     return button(label, () => copy(async () => ({ text, what })), "small", `Copy ${what}`);
 }
 
+/** @param {string} text A node's messages have commands between backticks. */
+export function withCode(text) {
+    return text.split(/`([^`]+)`/).map((part, index) => index % 2 ? h("code", null, part) : part);
+}
+
 /**
  * @param {Tone} tone
  * @param {...View} content
  */
 export function notice(tone, ...content) {
-    return h("div.notice", { class: tone, role: tone === "bad" ? "alert" : "status" }, icon(tone), h("div", null, content));
+    return h("div.notice", { class: tone, role: tone === "bad" ? "alert" : "status" }, icon(tone),
+        h("div", null, content.map(part => typeof part === "string" ? withCode(part) : part)));
 }
 
 /** @param {import("../lib/api.js").ApiError | null} error */

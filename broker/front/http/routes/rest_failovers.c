@@ -6,8 +6,12 @@
  * THE BOUND. A broker measures a silence from the last sign of life until it applies the fencing, which is
  * after the record's timestamp. So the timestamp minus any such silence is not later than that sign, and
  * the shortest silence gives the closest bound. No two machines' clocks are compared for it.
+ *
+ * OUTAGES. Without a quorum nobody is fenced. A broker that failed then is fenced after the next election,
+ * when its latest signs of life may be those of a new process. So its failure counts from the outage's begin.
  */
 #include "broker/front/health/failovers.h"
+#include "broker/front/health/node_report.h"
 #include "broker/front/http/routes/rest_cluster.h"
 #include "common/minmax.h"
 
@@ -16,9 +20,20 @@
 /* A new controller fences its predecessor within a session timeout. Clocks may differ a little. */
 enum { FENCED_WITHIN_MS = 30000, CLOCK_SKEW_MS = 1000 };
 
+/* An ordinary election takes less than the first. A restarted broker registers within the second. */
+enum { OUTAGE_MS_MIN = 5000, REGISTERS_WITHIN_MS = 3000 };
+
+struct outage {    /* A time without an active controller. */
+    int32_t epoch; /* Of the election that ended it. */
+    int64_t begin_ms, end_ms;
+};
+
+typedef VEC(struct outage) outages;
+
 struct story { /* It has at least one of the two. */
     struct describe_node_response_failover *broker;
     struct describe_node_response_election *election;
+    const struct outage *outage; /* In which the broker failed, or NULL. */
 };
 
 typedef VEC(struct story) stories;
@@ -82,13 +97,74 @@ static void add_election(stories *elections, struct describe_node_response_elect
     elections->items[i].election->controlled = controlled;
 }
 
+/* A node that was cut off has waited longer than the cluster, so the shortest silence counts. */
+static void add_outage(outages *all, const struct describe_node_response_election *report)
+{
+    struct outage outage = {report->epoch, report->at_ms - max_of(report->silent_ms, 0), report->at_ms};
+    size_t i = 0;
+    while (i < all->count && all->items[i].epoch != outage.epoch)
+        i++;
+
+    if (i == all->count)
+        vec_push(all, outage);
+    else if (outage.end_ms - outage.begin_ms < all->items[i].end_ms - all->items[i].begin_ms)
+        all->items[i] = outage;
+}
+
+static int newest_outage_first(const void *a, const void *b)
+{
+    return compare_ints(((const struct outage *)b)->epoch, ((const struct outage *)a)->epoch);
+}
+
+static void keep_long_outages(outages *all)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i].end_ms - all->items[i].begin_ms >= OUTAGE_MS_MIN)
+            all->items[kept++] = all->items[i];
+
+    all->count = kept;
+    sort_array(all, newest_outage_first);
+}
+
 static int64_t last_alive_ms(const struct story *story)
 {
-    if (story->broker)
-        return story->broker->silent_ms < 0 ? -1 : story->broker->fenced_ms - story->broker->silent_ms;
+    if (story->broker) {
+        int64_t alive_ms =
+            story->broker->silent_ms < 0 ? -1 : story->broker->fenced_ms - story->broker->silent_ms;
+        bool is_of_outage = story->outage && (alive_ms < 0 || alive_ms > story->outage->begin_ms);
+        return is_of_outage ? story->outage->begin_ms : alive_ms;
+    }
     return story->election->controlled || story->election->silent_ms < 0
                ? -1
                : story->election->at_ms - story->election->silent_ms;
+}
+
+/* What a controller decides after it has lost its majority is committed only when the outage ends. */
+static void defer_decision(int64_t *at_ms, const struct outage *outage)
+{
+    if (*at_ms > outage->begin_ms && *at_ms < outage->end_ms)
+        *at_ms = outage->end_ms;
+}
+
+static void attach_outage(struct story *story, const struct outage *outage)
+{
+    struct describe_node_response_failover *broker = story->broker;
+    defer_decision(&broker->begin_ms, outage);
+    defer_decision(&broker->fenced_ms, outage);
+    for (int32_t i = 0; i < broker->takeovers.count; i++)
+        defer_decision(&broker->takeovers.items[i].at_ms, outage);
+
+    if (broker->controlled || story->outage)
+        return;
+
+    int64_t alive_ms = last_alive_ms(story), from_ms = outage->end_ms - CLOCK_SKEW_MS;
+    bool is_fenced_after =
+        broker->begin_ms >= from_ms && broker->begin_ms <= outage->end_ms + FENCED_WITHIN_MS;
+    bool is_sign_doubtful =
+        alive_ms < 0 || (alive_ms >= from_ms && alive_ms <= outage->end_ms + REGISTERS_WITHIN_MS);
+    if (is_fenced_after && is_sign_doubtful)
+        story->outage = outage;
 }
 
 /* Was the broker the active controller that this election replaced? */
@@ -134,7 +210,7 @@ static int newest_first(const void *a, const void *b)
     return order ? order : compare_ints(node_of(a), node_of(b));
 }
 
-static void collect(struct rest_answers nodes, stories *all)
+static void collect(struct rest_answers nodes, stories *all, outages *lost)
 {
     stories elections = {0};
     struct map by_leader = {0}; /* Epochs whose leader has reported its own election. */
@@ -143,10 +219,22 @@ static void collect(struct rest_answers nodes, stories *all)
         for (int32_t i = 0; node && i < node->failovers.count && i < FAILOVERS_KEPT; i++)
             if (has_valid_times(&node->failovers.items[i]))
                 add_failover(all, &node->failovers.items[i]);
-        for (int32_t i = 0; node && i < node->elections.count && i < FAILOVERS_KEPT; i++)
-            if (is_time(node->elections.items[i].at_ms) && is_time(node->elections.items[i].silent_ms))
-                add_election(&elections, &node->elections.items[i], node->node_id, &by_leader);
+        for (int32_t i = 0; node && i < node->elections.count && i < FAILOVERS_KEPT; i++) {
+            struct describe_node_response_election *election = &node->elections.items[i];
+            if (!is_time(election->at_ms) || !is_time(election->silent_ms))
+                continue;
+
+            add_outage(lost, election);
+            if (election->previous_id != election->leader_id)
+                add_election(&elections, election, node->node_id, &by_leader);
+        }
     }
+
+    keep_long_outages(lost);
+    for (size_t i = 0; i < all->count; i++)
+        for (size_t o = 0; o < lost->count; o++)
+            attach_outage(&all->items[i], &lost->items[o]);
+
     for (size_t i = 0; i < elections.count; i++)
         attach_election(all, elections.items[i].election);
     if (all->count)
@@ -218,19 +306,44 @@ static void put_story(struct rest_call *call, const struct story *story)
     json_out_end(out);
 }
 
+static void put_outage(struct json_out *out, struct outage outage)
+{
+    json_out_object(out, NULL);
+    json_out_int(out, "beginMs", outage.begin_ms);
+    json_out_count(out, "endMs", outage.end_ms);
+    json_out_end(out);
+}
+
+static void put_outages(struct rest_call *call, const outages *lost)
+{
+    const struct admin *admin = call->admin;
+    int64_t silent_ms = node_report_quorum_silence_ms(&admin->health);
+
+    json_out_array(&call->out, "outages");
+    if (raft_known_leader(&admin->quorum->raft) < 0 && silent_ms >= OUTAGE_MS_MIN)
+        put_outage(&call->out,
+                   (struct outage){.begin_ms = env_wall(admin->runtime->env) - silent_ms, .end_ms = -1});
+    for (size_t i = 0; i < lost->count; i++)
+        put_outage(&call->out, lost->items[i]);
+    json_out_end(&call->out);
+}
+
 static void reply_failovers(struct rest_call *call)
 {
     const struct rest_answers *nodes = call->state;
     stories all = {0};
-    collect(*nodes, &all);
+    outages lost = {0};
+    collect(*nodes, &all, &lost);
     json_out_object(&call->out, NULL);
     json_out_array(&call->out, "failovers");
     for (size_t i = 0; i < all.count; i++)
         put_story(call, &all.items[i]);
     json_out_end(&call->out);
+    put_outages(call, &lost);
     rest_put_unreachable(call, *nodes);
     json_out_end(&call->out);
     vec_free(&all);
+    vec_free(&lost);
     rest_reply(call, 200);
 }
 

@@ -70,6 +70,7 @@ static void put_table(struct rest_call *call, const struct describe_tables_respo
     rest_put_thousands(call, "lagSeconds", table->lag_ms);
     json_out_int(out, "gapCount", table->gap_count);
     json_out_str(out, "problem", table_problem_of(table));
+    json_out_bool(out, "waiting", table_is_waiting(table));
     json_out_text(out, "mode", table_mode_name(table->mode));
     json_out_count(out, "erasureMs", table->erasure_ms);
     json_out_str(out, "erasureObstacle", table_erasure_obstacle_of(table));

@@ -1,5 +1,7 @@
 /* rest_tiers.c - GET /v1/tiered-storage; see rest_cluster.h. Each broker reports the partitions that it
  * leads. */
+#include "broker/base/metadata/deleted_topics.h"
+#include "broker/base/metadata/tiers.h"
 #include "broker/front/http/routes/rest_cluster.h"
 #include "common/minmax.h"
 
@@ -22,15 +24,20 @@ static void put_sum(struct json_out *out, const char *key, size_t field,
     json_out_int(out, key, sum);
 }
 
-static void put_topic(struct json_out *out, const struct describe_node_response_tiered_topic *parts,
-                      size_t count)
+static void put_topic(struct json_out *out, const struct topic *topic,
+                      const struct describe_node_response_tiered_topic *parts, size_t count)
 {
-    int64_t partitions = 0;
+    int64_t partitions = 0, offline = 0;
     for (size_t i = 0; i < count; i++)
         partitions += parts[i].partitions;
+    for (int32_t i = 0; topic && i < topic->partition_count; i++)
+        offline += topic->partitions[i].leader < 0;
+
     json_out_object(out, NULL);
     json_out_str(out, "name", parts->name);
     json_out_int(out, "partitions", partitions);
+    json_out_int(out, "offline", offline);
+    json_out_int(out, "unreported", topic ? max_of(topic->partition_count - partitions, 0) : 0);
 #define SUM(key, field) \
     put_sum(out, key, offsetof(struct describe_node_response_tiered_topic, field), parts, count)
     SUM("localBytes", local_bytes);
@@ -44,9 +51,16 @@ static void put_topic(struct json_out *out, const struct describe_node_response_
     json_out_end(out);
 }
 
-static void put_topics(struct json_out *out, struct rest_answers nodes)
+static void put_topics(struct json_out *out, const struct image *image, struct rest_answers nodes)
 {
     VEC(struct describe_node_response_tiered_topic) all = {0};
+    const struct topic *topic;
+
+    /* An empty part keeps a topic in the list when none of its leaders reports. */
+    for (size_t at = 0; image_next_visible(image, &at, &topic);)
+        if (image_is_tiered(image, str_of(topic->name)))
+            vec_push(&all, (struct describe_node_response_tiered_topic){.name = str_of(topic->name)});
+
     for (size_t n = 0; n < nodes.count; n++) {
         const struct describe_node_response *node = described_node(nodes.items[n]);
         for (int32_t i = 0; node && i < node->tiered_topics.count; i++)
@@ -58,7 +72,7 @@ static void put_topics(struct json_out *out, struct rest_answers nodes)
     for (size_t begin = 0, end = 0; begin < all.count; begin = end) {
         while (end < all.count && str_eq(all.items[end].name, all.items[begin].name))
             end++;
-        put_topic(out, &all.items[begin], end - begin);
+        put_topic(out, image_topic(image, all.items[begin].name), &all.items[begin], end - begin);
     }
     json_out_end(out);
     vec_free(&all);
@@ -100,7 +114,7 @@ static void reply_tiered_storage(struct rest_call *call)
     }
     json_out_end(out);
     json_out_bool(out, "enabled", enabled);
-    put_topics(out, *nodes);
+    put_topics(out, call->admin->view->image, *nodes);
     rest_put_unreachable(call, *nodes);
     json_out_end(out);
     rest_reply(call, 200);
