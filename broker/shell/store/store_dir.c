@@ -2,9 +2,10 @@
  * store_dir.c - a directory as the object store: one file for each key.
  *
  * A put writes KEY~RANDOM, syncs it, renames it, and syncs the directories above. No key has a '~', so a list
- * never shows such a file; it removes those whose writer's lock is gone. Several processes share the
- * directory, and each removes subdirectories that become empty. The root is never created again once the
- * store is open: if it is gone, as when a mount is, that is an error and not an empty store.
+ * never shows such a file. In a process that has changed the store, it removes those whose writer's lock is
+ * gone. Several processes share the directory, and each removes subdirectories that become empty. The root is
+ * never created again once the store is open: if it is gone, as when a mount is, that is an error and not an
+ * empty store.
  *
  * THE MARKER is a file in the root, which tells the store from an empty mount point. A broker creates it with
  * its first object, unless the cluster has segments already. From then on a root without it counts as gone.
@@ -54,6 +55,7 @@ struct dir_store {
     size_t root_size;
     bool creates;
     bool needs_marker; /* Atomic. */
+    bool has_written;  /* Atomic. A restore or a drill only reads. */
 };
 
 static struct dir_store *dir_of(struct store *store)
@@ -232,6 +234,7 @@ static enum err dir_put(struct store *store, const char *key, const struct store
     enum err err = check_marker(store, key, why);
     if (err)
         return err;
+    __atomic_store_n(&dir_of(store)->has_written, true, __ATOMIC_RELAXED);
     store_before_upload(&dir->base);
     path_of(dir, key, path);
     snprintf(temporary, sizeof temporary, "%s~%016llx", path, random);
@@ -358,7 +361,8 @@ static void take_entry(const struct listing *listing, struct batch *batch, const
     char key[STORE_KEY_MAX];
     struct stat status;
     const char *name = entry->d_name, *tilde = strchr(name, '~');
-    if (tilde && strlen(tilde) == 17 && is_abandoned(listing->dir, base, fd, name))
+    bool may_remove = __atomic_load_n(&listing->dir->has_written, __ATOMIC_RELAXED);
+    if (may_remove && tilde && strlen(tilde) == 17 && is_abandoned(listing->dir, base, fd, name))
         unlinkat(fd, name, 0);
     if (name[0] == '.' || name[strspn(name, STORE_KEY_CHARACTERS)])
         return;
@@ -466,6 +470,7 @@ static enum err dir_remove(struct store *store, const char *const *keys, size_t 
 {
     const struct dir_store *dir = dir_of(store);
     char path[PATH_MAX];
+    __atomic_store_n(&dir_of(store)->has_written, true, __ATOMIC_RELAXED);
     for (size_t i = 0; i < count; i++) {
         path_of(dir, keys[i], path);
         if (unlink(path) && !(is_absent(errno) && has_root(dir)))

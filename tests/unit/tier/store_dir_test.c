@@ -115,9 +115,25 @@ Test(store_dir, a_missing_root_is_an_error_and_not_an_empty_store)
     cr_assert_neq(access(root, F_OK), 0);
 }
 
+static void become_a_writer(void)
+{
+    cr_assert_eq(store->ops->remove(store, (const char *const[]){"absent"}, 1, &why), OK);
+}
+
+Test(store_dir, a_process_that_only_reads_removes_no_unfinished_put)
+{
+    char path[PATH];
+    create("old~0123456789abcdef", 1);
+    check_list("", "", 9, &(struct buf){0});
+
+    snprintf(path, sizeof path, "%s/old~0123456789abcdef", root);
+    cr_assert_eq(access(path, F_OK), 0);
+}
+
 Test(store_dir, unfinished_puts_are_hidden_and_old_ones_removed)
 {
     char path[PATH];
+    become_a_writer();
     create("old~0123456789abcdef", 1);
     create("new~0123456789abcdef", time(NULL));
     check_list("", "", 9, &(struct buf){0});
@@ -129,6 +145,7 @@ Test(store_dir, unfinished_puts_are_hidden_and_old_ones_removed)
 Test(store_dir, an_unfinished_put_goes_as_soon_as_its_writer_has_ended)
 {
     char path[PATH];
+    become_a_writer();
     snprintf(path, sizeof path, "%s/new~0123456789abcdef", root);
     int fd = open(path, O_WRONLY | O_CREAT, 0600);
     cr_assert_eq(flock(fd, LOCK_EX), 0);
