@@ -158,8 +158,9 @@ static void warn_of_tokens(struct client *client, struct str user, struct arena 
     for (int32_t i = 0; i < response->tokens.count; i++)
         if (str_eq(response->tokens.items[i].principal_name, user))
             (void)fprintf(stderr,
-                          "cairn: warning: the user can still log in with the delegation token %.*s; see "
-                          "`cairn token expire`\n",
+                          "cairn: warning: the user can still log in with the delegation token %.*s; to end "
+                          "that, run `cairn token expire %.*s`\n",
+                          TERMINAL_ARG(response->tokens.items[i].token_id),
                           TERMINAL_ARG(response->tokens.items[i].token_id));
 }
 

@@ -30,6 +30,7 @@ static const char *const not_in_kafka[] = {
     "auto.include.jmx.reporter",
     "broker.hang.timeout.ms",
     "broker.id.generation.enable",
+    "broker.rack.required",
     "clock.confirmed.ms",
     "cluster.id",
     "connection.failed.authentication.max.rate",
