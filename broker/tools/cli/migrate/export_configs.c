@@ -156,7 +156,7 @@ static const char *key_fault(const char *key)
     for (size_t i = 0; i < countof(not_in_kafka); i++)
         if (strcmp(key, not_in_kafka[i]) == 0)
             return "Kafka has no such config";
-    if (text_starts_with(key, "admin.oidc."))
+    if (text_starts_with(key, "admin.oidc.") || text_starts_with(key, "topic.policy."))
         return "Kafka has no such config";
     /* No topic is tiered, or the export is refused. Kafka would check these all the same. */
     if (strncmp(key, "remote.", 7) == 0 && broker_option(str_of(key)))
