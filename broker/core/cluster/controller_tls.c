@@ -12,10 +12,11 @@ static bool find_gap(const struct cluster_view *view, const struct image *image,
     struct client_auth_gap gap = login_report_find_gap(view, image, only_early, &arena);
 
     if (gap.requiring_id >= 0)
-        buf_printf(why,
-                   "the listener %.*s has no %.*s, and node %d was started with it, so it would let more "
-                   "clients in. Add the line, or state its default if that is intended",
-                   STR_ARG(gap.listener), STR_ARG(gap.config), gap.requiring_id);
+        buf_printf(
+            why,
+            "the listener %.*s has no %.*s, and node %d was started with it, so it would let more "
+            "clients in. Add the line, or state its default if that is intended (none, if it has no default)",
+            STR_ARG(gap.listener), STR_ARG(gap.config), gap.requiring_id);
     arena_free(&arena);
     return gap.requiring_id >= 0;
 }

@@ -24,6 +24,12 @@ static const struct login_config sasl_configs[] = {
 };
 static const struct login_config mapping_config = {MAPPING_CONFIG, "DEFAULT", NULL, NULL};
 static const struct login_config access_config = {ADMIN_ACCESS_CONFIG, "read-only", NULL, NULL};
+static const struct login_config issuer_config = {"admin.oidc.issuer", "none", NULL, NULL};
+static const struct login_config claim_configs[] = {
+    {"admin.oidc.sub.claim.name", "sub", NULL, NULL},
+    {"admin.oidc.groups.claim.name", "none", NULL, NULL},
+    {"admin.oidc.required.claims", "none", NULL, NULL},
+};
 
 struct login_items {
     const struct config *config;
@@ -175,6 +181,20 @@ static void put_http_listener(struct login_items *items, const char *name, const
     put_config(items, &mapping_config);
 }
 
+static void put_single_sign_on(struct login_items *items)
+{
+    bool has_console = *config_text(items->config, "admin.listeners") &&
+                       str_is_any_case(str_of(config_text(items->config, ADMIN_ACCESS_CONFIG)), "full");
+    if (!has_console)
+        return;
+
+    const char *issuer = config_given(items->config, issuer_config.name);
+    bool is_on = issuer && !str_is_any_case(str_of(issuer), issuer_config.fallback);
+    put_config(items, &issuer_config);
+    for (size_t i = 0; is_on && i < countof(claim_configs); i++)
+        put_config(items, &claim_configs[i]);
+}
+
 /* The login config that this line makes stricter than its default, or NULL. */
 static const char *restricted_by(const char *name, const char *value)
 {
@@ -228,6 +248,7 @@ const char *login_report(const struct cluster_view *view, bool only_early, struc
     put_http_listener(&items, "ADMIN", "admin.listeners");
     if (has_logins && *config_text(items.config, "admin.listeners"))
         put_config(&items, &access_config);
+    put_single_sign_on(&items);
     if (!view->runtime->roles.broker)
         put_stated_lines(&items);
 

@@ -27,12 +27,20 @@ static const char *copy_config(const struct config *config, const char *name, st
     return str_empty(text) ? NULL : arena_printf(arena, "%.*s", STR_ARG(text)).data;
 }
 
+/* A node that loses one of these lines does not start, so "none" says that it is not wanted. */
+static const char *copy_unless_none(const struct config *config, const char *name, struct arena *arena)
+{
+    const char *text = copy_config(config, name, arena);
+    return str_is_any_case(str_of(text), "none") ? NULL : text;
+}
+
 /* A misspelt issuer must not leave the console open. */
 static enum err check_unused(const struct config *config, struct buf *why)
 {
     for (size_t i = 0; i < oidc_option_count; i++) {
         const char *given = config_given(config, oidc_options[i].name);
-        if (!str_empty(str_trim(str_of(given)))) {
+        bool is_issuer = strcmp(oidc_options[i].name, OIDC_PREFIX "issuer") == 0;
+        if (!is_issuer && !str_empty(str_trim(str_of(given)))) {
             buf_printf(why, "%s is set, but admin.oidc.issuer is not; set it, or remove admin.oidc.*",
                        oidc_options[i].name);
             return ERR_INVALID;
@@ -53,7 +61,7 @@ static enum err read_required(const struct config *config, struct arena *arena,
     const char *const name = OIDC_PREFIX "required.claims";
     struct str item;
 
-    for (const char *at = config_text(config, name); at && list_next(&at, &item);) {
+    for (const char *at = copy_unless_none(config, name, arena); at && list_next(&at, &item);) {
         int32_t equals = str_find(item, "=");
         if (equals <= 0 || equals == item.size - 1 || settings->required_count == OIDC_REQUIRED_CLAIMS_MAX) {
             buf_printf(why, "%s must have at most %d items of the form CLAIM=VALUE; see '%.*s'", name,
@@ -108,7 +116,7 @@ enum err oidc_settings_read(const struct config *config, struct arena *arena, st
     const char *url = copy_config(config, "admin.advertised.url", arena);
 
     *settings = (struct oidc_settings){
-        .issuer = copy_config(config, OIDC_PREFIX "issuer", arena),
+        .issuer = copy_unless_none(config, OIDC_PREFIX "issuer", arena),
         .client_id = copy_config(config, OIDC_PREFIX "client.id", arena),
         .client_secret = copy_config(config, OIDC_PREFIX "client.secret", arena),
         .scope = copy_config(config, OIDC_PREFIX "scope", arena),
@@ -116,7 +124,7 @@ enum err oidc_settings_read(const struct config *config, struct arena *arena, st
         .redirect_uri = url && !text_ends_with(url, "/") ? arena_printf(arena, "%s/", url).data : url,
         .clock_skew_ms = 1000 * config_int(config, "sasl.oauthbearer.clock.skew.seconds"),
         .user.name = copy_config(config, OIDC_PREFIX "sub.claim.name", arena),
-        .groups.name = copy_config(config, OIDC_PREFIX "groups.claim.name", arena)};
+        .groups.name = copy_unless_none(config, OIDC_PREFIX "groups.claim.name", arena)};
     if (!settings->issuer)
         return check_unused(config, why);
 

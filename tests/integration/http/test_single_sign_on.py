@@ -235,6 +235,27 @@ def test_a_session_ends_with_its_time_or_its_client(clusters: Clusters, provider
     wait_for(lambda: brief.request("GET", "/v1/topics").status == 401, "the session to end")
 
 
+def test_a_node_that_loses_a_line_does_not_let_more_in(clusters: Clusters, provider: OidcProvider) -> None:
+    node = start(clusters, provider, admin_oidc_required_claims="hd=example.com")
+    node.stop()
+    whole = node.cluster.settings
+    block = [name for name in whole if name.startswith("admin.oidc.")]
+
+    for lost in (block, ["admin.oidc.groups.claim.name"], ["admin.oidc.required.claims"]):
+        node.cluster.settings = {name: value for name, value in whole.items() if name not in lost}
+        done = subprocess.run(node.configure(), capture_output=True, text=True, timeout=GUARD_S, check=False)
+        assert done.returncode == 1 and f"the listener ADMIN has no {lost[0]}" in done.stderr
+
+    node.cluster.settings = whole
+    wait_for_discovery(node.start(admin_oidc_required_claims="none", admin_oidc_groups_claim_name="none"))
+    assert log_in(node, provider, groups=["ops"]).json["groups"] == []
+
+    node.stop()
+    node.cluster.settings = {name: value for name, value in whole.items() if name not in block}
+    node.start(admin_oidc_issuer="none").cluster.wait_ready()
+    wait_for(lambda: Api(node).request("GET", "/v1/topics").status == 200, "the console without a login")
+
+
 def test_an_outage_ends_no_session_and_stops_no_node(clusters: Clusters, provider: OidcProvider) -> None:
     node = start(clusters, provider)
     api = client(node, log_in(node, provider))
