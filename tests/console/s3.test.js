@@ -37,12 +37,12 @@ test("the undo window is as long as the backup reaches back", async (page, clust
 });
 
 test("a table's page has its location, and copies all lines for a reader", async (page, cluster) => {
-    await createOn(cluster, "rows", "1,3", "iceberg.enable=true");
-    await cluster.cairn(["produce", "rows"], "a\nb\nc\n");
+    await createOn(cluster, "sales", "1,3", "iceberg.enable=true");
+    await cluster.cairn(["produce", "sales"], "a\nb\nc\n");
     await show(page, "tables");
-    await see(row(page, "rows"), /Active\s*Append\s*3/);
+    await see(row(page, "sales"), /Active\s*Append\s*3/);
 
-    await show(page, "tables/rows");
+    await show(page, "tables/sales");
     await see(page, "s3://bucket/tables/");
     await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
     await click(page, "Copy lines for DuckDB");
@@ -65,11 +65,11 @@ test("a tiered topic is offline and a table waits while their broker is down", a
     assert.equal(await stat(page, "Remote").locator("b").innerText(), "–");
     assert.deepEqual(await flaws(page), []);
     await show(page, "tables");
-    await see(row(page, "rows"), "Waiting");
+    await see(row(page, "sales"), "Waiting");
 
     cluster.startNode(cluster.nodes[2]);
-    await see(row(page, "rows"), /Active|Failing/);
-    assert.doesNotMatch(await row(page, "rows").innerText(), /Failing/);
+    await see(row(page, "sales"), /Active|Failing/);
+    assert.doesNotMatch(await row(page, "sales").innerText(), /Failing/);
     await show(page, "tiered-storage");
     await see(stat(page, "Remote"), /^[\d.]+ KiB$/);
 });
@@ -77,9 +77,9 @@ test("a tiered topic is offline and a table waits while their broker is down", a
 test("all three pages name a store that refuses uploads", async (page, cluster) => {
     await s3.denyUploads();
     await cluster.cairn(["produce", "cold"], "y\n");
-    await cluster.cairn(["produce", "rows"], "d\n");
+    await cluster.cairn(["produce", "sales"], "d\n");
 
-    await show(page, "tables/rows");
+    await show(page, "tables/sales");
     await see(page, "Failing");
     await see(page, "AccessDenied");
     await show(page, "tiered-storage");
