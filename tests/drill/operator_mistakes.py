@@ -95,7 +95,7 @@ def check_refused(twin):
 
 
 def clone(run):
-    """operations.md, "Two nodes with one id". The second one is started again while the owner is down."""
+    """recovery.md, "Two nodes with one id". The second one is started again while the owner is down."""
     cluster, node = run.cluster, run.random.choice(run.cluster.nodes)
     twin = Node(cluster, node.id, CAIRN, node.loops, "clone-%d" % len(run.site.hosts))
     run.site.nodes.remove(twin)

@@ -181,7 +181,7 @@ def remove(run):
 
 
 def lose(run):
-    """operations.md, "A lost broker". The repair first waits for disk space, and then loses its controller."""
+    """recovery.md, "A lost broker". The repair first waits for disk space, and then loses its controller."""
     cluster, before, node = run.cluster, run.wait_settled(), choose_spare(run)
     with balancer.configured(run, balancer.CRAWLING):
         with balancer.configured(run, balancer.full_disks(run)):
@@ -209,7 +209,7 @@ def replicate(run):
 
 
 def replace(run):
-    """operations.md, "Replace a node"."""
+    """recovery.md, "Replace a node"."""
     node = run.random.choice(run.cluster.nodes)
     run.random.choice((run.stop, run.kill))(node)
     run.note("erase %s" % node)

@@ -77,7 +77,7 @@ static const char *describe_rejection(int16_t error)
                "content away, and restore it as the others, with `cairn restore`";
     if (error == KE_OFFSET_OUT_OF_RANGE)
         return "the controller rejected the broker registration: a log directory is newer than the metadata. "
-               "See \"A controller was rolled back\" in docs/operate/operations.md";
+               "See \"A controller was rolled back\" in docs/operate/recovery.md";
     if (error == KE_INVALID_CONFIG)
         return "the controller rejected the broker registration: a TLS listener has no ssl.client.auth, "
                "or a listener lacks another login config that it has elsewhere in the cluster, or had here. "

@@ -191,7 +191,7 @@ static void on_response(struct quorum *quorum, const struct fetch_response *resp
     log_event(&quorum->runtime->logger, LOG_ERROR, "raft",
               "shutting down: the quorum leader's log diverges from metadata that this node has already "
               "committed. A controller's volume was rolled back. Keep this node's directories, and see "
-              "docs/operate/operations.md, \"A controller was rolled back\"",
+              "docs/operate/recovery.md, \"A controller was rolled back\"",
               "offset=%lld", (long long)quorum->safety->committed_batch.last.offset);
     quorum->runtime->failed = true;
 }
@@ -251,7 +251,7 @@ static void describe_rollback(struct quorum *quorum, const struct safety_report 
             STR("A controller's volume was rolled back. Newer topics, configs and ACLs are not in force."),
             arena_printf(report->arena,
                          "keep the directories of node %d, and see \"A controller was rolled back\" in "
-                         "docs/operate/operations.md",
+                         "docs/operate/recovery.md",
                          id));
 }
 

@@ -280,7 +280,7 @@ static void add_findings(struct quorum *quorum, const struct safety_report *repo
             report->arena, report->response,
             STR("other controllers formed a second cluster with this cluster.id, and were stopped"),
             STR("Records that it has acknowledged are only on its own disks."),
-            STR("see \"A second cluster\" in docs/operate/operations.md"));
+            STR("see \"A second cluster\" in docs/operate/recovery.md"));
 }
 
 const struct safety_check SECOND_CLUSTER_CHECK = {

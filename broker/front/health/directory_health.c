@@ -83,7 +83,7 @@ static void describe_lost_records(const struct image *image, struct arena *arena
                 "elected "
                 "in place of a blank one. The controller has logged each as an UNCLEAN leader election."),
             STR("if other volumes have the records, keep them, and see \"All replicas crashed\" in "
-                "docs/operate/operations.md. To accept the loss: cairn cluster confirm-recovery"));
+                "docs/operate/recovery.md. To accept the loss: cairn cluster confirm-recovery"));
     buf_free(&names);
 }
 

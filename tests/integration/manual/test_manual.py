@@ -1,4 +1,4 @@
-"""Runs the commands of README.md and docs/operate/operations.md, balancer.md and security.md, as the pages have them.
+"""Runs the commands of README.md and of operations.md, recovery.md, balancer.md and security.md, as the pages have them.
 
 Only addresses and directories are substituted. What is not run as written:
 - README, `apt-get install make` and `make test`: one needs root and the other is what runs this file. `make fresh`
@@ -145,15 +145,18 @@ def test_tls_and_sasl_quickstart(terminal):
     assert "broker 1 at localhost:" + ports["9095"] in output
 
 
-# ---- docs/operate/operations.md ----
+# ---- docs/operate/operations.md and recovery.md ----
+
+PROCEDURES = ("docs/operate/operations.md", "docs/operate/recovery.md")
+
 
 class Operator:
-    """Follows sections of the operations page on a cluster whose topic `orders` has RECORDS in partition 0."""
+    """Follows sections of those pages on a cluster whose topic `orders` has RECORDS in partition 0."""
 
     def __init__(self, cluster, terminal):
         self.cluster, self.terminal = cluster, terminal
         terminal.hide_kafka_commands()
-        self.blocks = pages.blocks("docs/operate/operations.md")
+        self.blocks = [block for page in PROCEDURES for block in pages.blocks(page)]
         self.nodes = {**cluster.nodes, 4: Node(cluster, 4)}
         self.configure("balancer.enable=true", "balancer.disk.max.load=1")  # This machine's disk may be nearly full.
         cluster.create("orders", partitions=4)
@@ -242,7 +245,7 @@ def operator(clusters, terminal):
 def test_every_section_of_operations_is_followed():
     with open(__file__) as file:
         followed = set(re.findall(r'\.follow\("(.*)"\)', file.read()))
-    assert {block.heading for block in pages.blocks("docs/operate/operations.md")} <= followed
+    assert {block.heading for page in PROCEDURES for block in pages.blocks(page)} <= followed
 
 
 def test_deletion_is_told_to_catch_up_with_the_clock(operator):
@@ -256,7 +259,8 @@ def test_operations_runs_without_the_links_to_cairn(terminal):
     terminal.hide_kafka_commands()
     assert terminal.attempt("kafka-topics --help").returncode == 127
     terminal.run("cairn version")
-    assert re.findall(r"(?<!cairn )(?<![\w-])kafka-[a-z-]+", (pages.ROOT / "docs/operate/operations.md").read_text()) == []
+    for page in PROCEDURES:
+        assert re.findall(r"(?<!cairn )(?<![\w-])kafka-[a-z-]+", (pages.ROOT / page).read_text()) == []
 
 
 def wait_until_filled(operator):
