@@ -317,6 +317,23 @@ def test_the_example_in_the_docs_works(clusters, kdc, command):
     command(node, dict(line.split("=", 1) for line in client.splitlines()), KRB5CCNAME=kdc.kinit("alice"))
 
 
+def test_the_rules_in_the_docs_map_their_examples(start, kdc, command):
+    """This KDC's realm stands for the page's two."""
+    page = re.sub(r"(AD\.)?EXAMPLE\.COM", REALM, pathlib.Path(ROOT, "docs/secure/kerberos.md").read_text())
+    rows = re.findall(r"^\| `(RULE:.*)` \| `(.*)@.*` \| `(.*)` \|$", page, re.M)
+    assert len(rows) == 2
+
+    rules = ",".join([*(rule for rule, _, _ in rows), "DEFAULT"])
+    cluster = start(**ACLS, **{"listener.name.sasl.sasl.kerberos.principal.to.local.rules": rules})
+    for _, _, user in rows:
+        cluster.create(user)
+        cluster.cairn("acl", "add", user, "describe", "--topic", user)
+
+    for _, principal, user in rows:
+        listed = command(cluster.nodes[1], kdc.java_settings(principal)).split()
+        assert [name for _, _, name in rows if name in listed] == [user]
+
+
 def test_doctor_reports_a_missing_keytab(start, kdc, tmp_path):
     node = start().nodes[1]
     keytab = pathlib.Path(re.search('keyTab="(.*?)"', kdc.node_settings(node)[JAAS])[1])
