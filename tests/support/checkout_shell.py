@@ -1,6 +1,7 @@
 """The shell of a user who follows a page from a built checkout, with an empty home directory."""
 import contextlib
 import os
+import platform
 import subprocess
 import sys
 
@@ -11,7 +12,9 @@ sys.path.insert(0, os.path.join(ROOT, "tests/docs"))
 import pages  # noqa: E402
 import transcripts  # noqa: E402
 
-__all__ = ["checkout_shell", "pages", "transcripts"]
+__all__ = ["READERS", "checkout_shell", "install_duckdb", "pages", "transcripts"]
+
+READERS = pages.ROOT / "build/interop/tables/python"
 
 # A busy machine must cause no failover of its own. Short heartbeats only make the rebalances quicker.
 BROKER_VARIABLES = {
@@ -40,3 +43,11 @@ def checkout_shell(directory, **variables):
         shell.close()
         for cluster in home.glob("*/cairn-dev"):
             subprocess.run([CAIRN, "dev", "--stop", "--dir", cluster], timeout=GUARD_S, check=True)
+
+
+def install_duckdb(shell):
+    """From the downloads of `make interop`. DuckDB finds its extensions where INSTALL would have put them."""
+    for extension in READERS.glob("duckdb_extension_*/extensions/*/*.duckdb_extension"):
+        folder = f"~/.duckdb/extensions/{extension.parent.name}/linux_{'arm64' if platform.machine() == 'aarch64' else 'amd64'}"
+        shell.run(f"mkdir -p {folder} && ln -s {extension} {folder}")
+    shell.run(f"mkdir ~/lib && ln -s {READERS}/*duckdb* ~/lib && export PYTHONPATH=~/lib")

@@ -1,16 +1,14 @@
 """Runs the programs of docs/applications/examples by the commands of its README, and compares their output with that page."""
 import os
-import platform
 import re
 import shutil
 
 import pytest
 
-from support.checkout_shell import checkout_shell, pages, transcripts
+from support.checkout_shell import READERS, checkout_shell, install_duckdb, pages, transcripts
 
 BLOCKS = pages.blocks("docs/applications/examples/README.md")
 DOWNLOADS = pages.ROOT / "build/interop"
-READERS = DOWNLOADS / "tables/python"
 
 # Maven finds the client among the downloads of `make interop`. The options for the JVM only save processor time.
 QUICK_JVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
@@ -79,10 +77,5 @@ def test_schemas(shell):
 
 @pytest.mark.skipif(not (READERS / "done").exists(), reason="needs the downloads of `make interop`, which .ci/run has")
 def test_sql(shell):
-    """DuckDB finds its extensions where INSTALL would have put them."""
-    for extension in READERS.glob("duckdb_extension_*/extensions/*/*.duckdb_extension"):
-        folder = f"~/.duckdb/extensions/{extension.parent.name}/linux_{'arm64' if platform.machine() == 'aarch64' else 'amd64'}"
-        shell.run(f"mkdir -p {folder} && ln -s {extension} {folder}")
-    shell.run(f"mkdir ~/lib && ln -s {READERS}/*duckdb* ~/lib && export PYTHONPATH=~/lib")
-
+    install_duckdb(shell)
     follow(shell, "SQL on a topic")
