@@ -62,15 +62,15 @@ static int64_t failed_since_ms(const struct watched_broker *watched)
     return watched->down_ms >= 0 ? watched->down_ms : watched->offline_ms;
 }
 
-static bool is_rack_given_up(const struct balancer *balancer, const struct watched_broker *watched,
-                             int64_t now_ms)
+int64_t balancer_rack_wait_ms(const struct balancer *balancer, const struct watched_broker *watched,
+                              int64_t now_ms)
 {
     int64_t since_ms = failed_since_ms(watched), threshold_ms = balancer->settings.rack_threshold_ms;
     const struct meta_broker *broker = image_broker(balancer->controller->image, watched->id);
 
     if (!broker || broker->rack.size < 0)
-        return true;
-    return since_ms >= 0 && threshold_ms >= 0 && now_ms - since_ms >= threshold_ms;
+        return 0;
+    return since_ms < 0 || threshold_ms < 0 ? -1 : max_of(threshold_ms - (now_ms - since_ms), 0);
 }
 
 int64_t balancer_repair_in_ms(const struct balancer *balancer, const struct watched_broker *watched,
@@ -145,7 +145,7 @@ static unsigned shape_of(const struct balancer *balancer, const struct watched_b
     const bool facts[] = {watched->down_ms >= 0,
                           is_unreachable(balancer, watched, now_ms),
                           watched->repair == REPAIR_DUE,
-                          is_rack_given_up(balancer, watched, now_ms),
+                          balancer_rack_wait_ms(balancer, watched, now_ms) == 0,
                           broker && (broker->in_shutdown || broker->in_maintenance),
                           broker && broker->removing,
                           broker && broker_is_cordoned(image, broker),
@@ -378,7 +378,7 @@ static void add_broker(struct balancer_plan *plan, const struct balancer *balanc
                                                   broker_is_misconfigured(image, watched->id),
                                    .was_empty = watched->was_empty,
                                    .repair = watched->repair,
-                                   .is_rack_given_up = is_rack_given_up(balancer, watched, now_ms),
+                                   .is_rack_given_up = balancer_rack_wait_ms(balancer, watched, now_ms) == 0,
                                    .report = report,
                                    .is_relieving = watched->is_relieving}));
 }

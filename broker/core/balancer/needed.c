@@ -40,17 +40,38 @@ static enum move_reason reason_to_leave(const struct planner *planner, int32_t i
     return MOVE_MANUAL;
 }
 
-static void note_waiting_repair(struct planner *planner, int32_t index, const struct plan_broker *broker)
+/* A rack usually returns. Until its threshold, only a partition that takes no writes gives one up. */
+static bool waits_for_rack(const struct planner *planner, int32_t index, int32_t slot, int32_t home)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    bool takes_writes = state->isr.count >= min_isr_of(planner_topic(planner, index)->min_isr, state);
+
+    return takes_writes && !broker_in(planner, index, slot)->is_rack_given_up &&
+           balance_crowd(planner->work, index, slot) == 0 &&
+           planner_has_rack(planner, index, slot, planner->plan->brokers.items[home].rack);
+}
+
+/* Counts a failed replica for its broker. Unless it leaves now, a stall says what it waits for. */
+static void note_failed(struct planner *planner, int32_t index, int32_t slot, bool stays)
 {
     static const enum stall_cause causes[] = {[REPAIR_AFTER_THRESHOLD] = STALL_WAITING_FOR_THRESHOLD,
                                               [REPAIR_AFTER_MAINTENANCE] = STALL_MAINTENANCE,
                                               [REPAIR_DUE] = STALL_TOO_MANY_DOWN};
+    struct plan_broker *broker = planner_broker(planner, broker_in(planner, index, slot)->id);
     bool is_adding = ids_has(&planner->partitions[index].state->adding, broker->id);
+    if (broker->repair == REPAIR_NEVER || !is_failed(planner, index, broker) || is_adding)
+        return;
 
-    if (broker->repair != REPAIR_NEVER && is_failed(planner, index, broker) && !is_adding)
-        planner_stall(
-            planner, index,
-            (struct stall){.cause = causes[broker->repair], .reason = MOVE_REPAIR, .broker_id = broker->id});
+    int32_t home = broker->is_rack_given_up ? -1 : balance_find_home(planner->work, index, slot, NULL);
+    bool waits = home >= 0 && waits_for_rack(planner, index, slot, home);
+    broker->failed_count++;
+    broker->rack_wait_count += waits;
+
+    struct stall stall = {.cause = causes[broker->repair], .reason = MOVE_REPAIR, .broker_id = broker->id};
+    if (waits && broker->repair == REPAIR_AFTER_THRESHOLD)
+        stall.cause = STALL_WAITING_FOR_RACK;
+    if (stays)
+        planner_stall(planner, index, stall);
 }
 
 static bool may_have_need(const struct planner *planner, int32_t index)
@@ -75,9 +96,8 @@ static struct need need_of(struct planner *planner, int32_t index)
 
     for (int32_t slot = 0; slot < placed->after.count; slot++) {
         enum move_reason reason = reason_to_leave(planner, index, slot);
-        if (reason == MOVE_MANUAL) {
-            note_waiting_repair(planner, index, broker_in(planner, index, slot));
-        } else if (reason < need.reason) {
+        note_failed(planner, index, slot, reason == MOVE_MANUAL);
+        if (reason != MOVE_MANUAL && reason < need.reason) {
             need.reason = reason;
             need.broker_id = broker_in(planner, index, slot)->id;
         }
@@ -98,6 +118,52 @@ static int most_urgent_first(const void *a, const void *b)
     return first->index - second->index;
 }
 
+/* ---- another factor while a rack is absent ---- */
+
+/* Whether the broker stands for a rack that is to have a replica, even while it is absent. */
+static bool is_awaited(const struct plan_broker *broker)
+{
+    return broker->rack.size >= 0 && !broker->is_cordoned && !broker->is_rack_given_up;
+}
+
+static int32_t wanted_min_isr(const struct planner *planner, int32_t index)
+{
+    const struct plan_topic *topic = planner_topic(planner, index);
+    return min_isr_for(topic->min_isr, topic->wanted_factor);
+}
+
+/* A replica that this plan adds counts, since its broker is running. */
+static int32_t count_present(const struct planner *planner, int32_t index)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    int32_t count = 0;
+
+    for (int32_t slot = 0; slot < planner->balance.partitions[index].after.count; slot++) {
+        const struct plan_broker *broker = broker_in(planner, index, slot);
+        bool is_behind = ids_has(&state->replicas, broker->id) && !ids_has(&state->isr, broker->id);
+        count += !is_behind && !broker->is_stopping;
+    }
+    return count;
+}
+
+/* The awaited racks in which the partition has replicas, but none in sync. */
+static int32_t count_racks_behind(const struct planner *planner, int32_t index)
+{
+    const struct meta_partition *state = planner->partitions[index].state;
+    int32_t replicas = planner->balance.partitions[index].after.count, count = 0;
+
+    for (int32_t slot = 0; slot < replicas; slot++) {
+        const struct plan_broker *broker = broker_in(planner, index, slot);
+        bool counts = is_awaited(broker);
+        for (int32_t i = 0; counts && i < replicas; i++) {
+            const struct plan_broker *other = broker_in(planner, index, i);
+            counts = !str_eq(other->rack, broker->rack) || (i >= slot && !ids_has(&state->isr, other->id));
+        }
+        count += counts;
+    }
+    return count;
+}
+
 /* ---- fewer replicas ---- */
 
 /* Each of these outweighs all that follow it. */
@@ -105,10 +171,16 @@ static int drop_rank(const struct planner *planner, int32_t index, int32_t slot)
 {
     const struct meta_partition *state = planner->partitions[index].state;
     const struct plan_broker *broker = broker_in(planner, index, slot);
-    const bool flaws[] = {!ids_has(&state->isr, broker->id),
+    bool is_behind = !ids_has(&state->isr, broker->id);
+    bool shares_rack = balance_crowd(planner->work, index, slot) > 0;
+    bool keeps_rack =
+        !shares_rack && is_awaited(broker) && count_present(planner, index) > wanted_min_isr(planner, index);
+    const bool flaws[] = {is_behind && !keeps_rack,
                           broker->is_removing,
+                          broker->is_stopping && !keeps_rack,
+                          shares_rack,
+                          is_behind,
                           broker->is_stopping,
-                          balance_crowd(planner->work, index, slot) > 0,
                           broker->id != state->leader,
                           slot != 0};
     int rank = 0;
@@ -133,11 +205,16 @@ static int32_t slot_to_drop(const struct planner *planner, int32_t index)
     return best;
 }
 
-/* All replicas that stay must be in sync. Then the move ends as it starts. */
+/*
+ * The replicas that stay must be in sync, except one for each other rack if min.insync.replicas are. Then the
+ * move ends as it starts.
+ */
 static bool drop_replicas(struct planner *planner, int32_t index, int32_t factor)
 {
     const struct meta_partition *state = planner->partitions[index].state;
-    if (meta_is_moving(state) || state->isr.count < factor)
+    bool takes_writes = state->isr.count >= wanted_min_isr(planner, index);
+    int32_t may_stay = state->isr.count + (takes_writes ? count_racks_behind(planner, index) : 0);
+    if (meta_is_moving(state) || may_stay < factor)
         return false;
 
     while (planner->balance.partitions[index].after.count > factor)
@@ -148,18 +225,20 @@ static bool drop_replicas(struct planner *planner, int32_t index, int32_t factor
 
 /* ---- other and more replicas ---- */
 
-/* A rack usually returns. Until its threshold, only a partition that takes no writes gives one up. */
-static bool waits_for_rack(const struct planner *planner, int32_t index, int32_t slot, int32_t home)
+/*
+ * As for a new partition (absent_racks.h), an absent rack comes before a second replica in another one, once
+ * min.insync.replicas are present. Nothing can be copied there, so the new replica waits.
+ */
+static bool belongs_in_absent_rack(const struct planner *planner, int32_t index, int32_t home)
 {
-    const struct meta_partition *state = planner->partitions[index].state;
-    bool takes_writes = state->isr.count >= min_isr_of(planner_topic(planner, index)->min_isr, state);
-    if (!takes_writes || broker_in(planner, index, slot)->is_rack_given_up ||
-        balance_crowd(planner->work, index, slot) > 0)
+    const struct plan_broker *brokers = planner->plan->brokers.items;
+    if (!planner_has_rack(planner, index, -1, brokers[home].rack) ||
+        count_present(planner, index) < wanted_min_isr(planner, index))
         return false;
 
-    struct str rack = planner->plan->brokers.items[home].rack;
-    for (int32_t i = 0; rack.size >= 0 && i < planner->balance.partitions[index].after.count; i++)
-        if (i != slot && str_eq(broker_in(planner, index, i)->rack, rack))
+    for (size_t i = 0; i < planner->plan->brokers.count; i++)
+        if ((brokers[i].is_down || brokers[i].is_stopping) && is_awaited(&brokers[i]) &&
+            !planner_has_rack(planner, index, -1, brokers[i].rack))
             return true;
     return false;
 }
@@ -180,6 +259,11 @@ static bool put_replica(struct planner *planner, int32_t index, int32_t slot, st
     if (home >= 0 && stall.reason == MOVE_REPAIR && waits_for_rack(planner, index, slot, home)) {
         mark_reached("balancer", "a repair waits for a rack");
         stall.cause = STALL_WAITING_FOR_RACK;
+        planner_stall(planner, index, stall);
+        return false;
+    }
+    if (home >= 0 && stall.reason == MOVE_REPLICATION && belongs_in_absent_rack(planner, index, home)) {
+        stall.cause = STALL_RACK_ABSENT;
         planner_stall(planner, index, stall);
         return false;
     }

@@ -38,6 +38,35 @@ static void add_changes(struct planner *planner, enum move_reason reason)
             planner_add_move(planner, index, reason);
 }
 
+/* ---- rack spread ---- */
+
+/* After balance_settle(), only a lack of room keeps a replica from a rack that has none. */
+static bool lacks_room_to_spread(const struct planner *planner, int32_t index)
+{
+    const struct balance_partition *placed = &planner->balance.partitions[index];
+    const struct balance_broker *brokers = planner->balance.brokers;
+    bool shares_rack = false;
+
+    for (int32_t slot = 0; slot < placed->after.count && !placed->stuck; slot++)
+        shares_rack |= brokers[placed->after.ids[slot]].role == BALANCE_TAKES &&
+                       balance_crowd(planner->work, index, slot) > 0;
+
+    for (int32_t place = 0; shares_rack && place < planner->balance.broker_count; place++)
+        if (brokers[place].role == BALANCE_TAKES && !ids_has(&placed->after, place) &&
+            !planner_has_rack(planner, index, -1, brokers[place].rack))
+            return true;
+    return false;
+}
+
+/* Running moves may still free the room. */
+static void note_unspread(struct planner *planner)
+{
+    const struct stall stall = {.cause = STALL_NO_DISK_SPACE, .reason = MOVE_RACK, .broker_id = -1};
+    for (int32_t index = 0; !planner->has_optional_moves && index < planner->balance.partition_count; index++)
+        if (lacks_room_to_spread(planner, index))
+            planner_stall(planner, index, stall);
+}
+
 /* ---- even load ---- */
 
 static bool calls_for_evening(const struct planner *planner, int32_t place, int64_t average)
@@ -122,6 +151,7 @@ void plan_optional(struct planner *planner)
     if (plan->waiting[MOVE_RACK].count)
         return;
 
+    note_unspread(planner);
     if (is_evening_wanted(planner, false))
         even_out(planner);
     plan->is_even =

@@ -76,6 +76,15 @@ void planner_stall(struct planner *planner, int32_t index, struct stall stall)
         same->first = (struct move_key){state->topic_id, state->index};
 }
 
+bool planner_has_rack(const struct planner *planner, int32_t index, int32_t slot, struct str rack)
+{
+    const struct id_list *after = &planner->balance.partitions[index].after;
+    for (int32_t i = 0; rack.size >= 0 && i < after->count; i++)
+        if (i != slot && str_eq(planner->plan->brokers.items[after->ids[i]].rack, rack))
+            return true;
+    return false;
+}
+
 enum stall_cause planner_why_homeless(const struct planner *planner, int32_t index)
 {
     const struct meta_partition *state = planner->partitions[index].state;

@@ -61,7 +61,8 @@ struct plan_broker {
     int64_t replica_count, bytes;
     int32_t disk_percent;
     bool has_offline_replicas;
-    int64_t needed_room, optional_room; /* What its best disk can take, for goal 2 and for later ones. */
+    int64_t failed_count, rack_wait_count; /* Its replicas to repair, and those that wait for the rack. */
+    int64_t needed_room, optional_room;    /* What its best disk can take, for goal 2 and for later ones. */
 };
 
 struct plan_topic {
@@ -107,6 +108,7 @@ enum stall_cause {
     STALL_WAITING_FOR_BROKERS,
     STALL_WAITING_FOR_THRESHOLD,
     STALL_WAITING_FOR_RACK,
+    STALL_RACK_ABSENT,
     STALL_MAINTENANCE,
     STALL_CAUSES
 };

@@ -67,6 +67,8 @@ void planner_add_move(struct planner *planner, int32_t index, enum move_reason r
 void planner_add_withdrawal(struct planner *planner, int32_t index, const struct id_list *target);
 /* `index` is -1 for a stall that is not of a partition. */
 void planner_stall(struct planner *planner, int32_t index, struct stall stall);
+/* Whether a replica of the partition's `after`, other than that in `slot`, is in the rack. */
+bool planner_has_rack(const struct planner *planner, int32_t index, int32_t slot, struct str rack);
 /* Why no broker takes another replica of the partition. */
 enum stall_cause planner_why_homeless(const struct planner *planner, int32_t index);
 

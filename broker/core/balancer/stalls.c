@@ -61,6 +61,10 @@ static const struct cause {
         {"waiting_for_rack",
          "that would leave fewer racks, and balancer.heal.rack.failure.threshold.ms has not passed", NULL,
          true},
+    [STALL_RACK_ABSENT] =
+        {"rack_absent",
+         "a new replica belongs in a rack that is down or in maintenance, so it cannot be copied",
+         "Bring that rack back first. To do without it, cordon or remove its brokers.", true},
     [STALL_MAINTENANCE] = {"maintenance", "its maintenance holds repairs", NULL, true},
 };
 
@@ -80,11 +84,18 @@ static bool is_of_running_move(const struct stall *stall)
            stall->reason == MOVE_MANUAL;
 }
 
+static bool is_of_spread(const struct stall *stall)
+{
+    return stall->cause == STALL_NO_DISK_SPACE && stall->reason == MOVE_RACK;
+}
+
 static struct str subject_of(const struct balancer *balancer, const struct stall *stall, struct arena *arena)
 {
     int32_t id = stall->broker_id;
     if (stall->cause == STALL_UPGRADE_NEEDED)
         return STR("The planned moves wait");
+    if (is_of_spread(stall))
+        return STR("Replicas that share a rack cannot be spread");
     if (is_of_running_move(stall) || (id < 0 && stall->reason != MOVE_REPLICATION && stall->partition_count))
         return STR("Running reassignments wait");
 
@@ -138,7 +149,10 @@ void stall_describe(const struct balancer *balancer, const struct stall *stall, 
     const struct topic *topic =
         stall->partition_count ? image_topic_by_id(balancer->controller->image, stall->first.topic_id) : NULL;
     struct str which = STR("");
+    const char *because = cause->because;
 
+    if (is_of_spread(stall))
+        because = "no broker in another rack has room, as these moves stop 5% below balancer.disk.max.load";
     if (topic && (stall->partition_count == 1 || stall->reason == MOVE_DISK))
         which = arena_printf(arena, " (partition %s-%d)", topic->name, stall->first.index);
     else if (topic)
@@ -153,6 +167,6 @@ void stall_describe(const struct balancer *balancer, const struct stall *stall, 
         .broker_id = stall->broker_id,
         .topic = topic ? arena_str(arena, str_of(topic->name)) : STR_NULL,
         .message = arena_printf(arena, "%.*s%.*s: %s.", STR_ARG(subject_of(balancer, stall, arena)),
-                                STR_ARG(which), cause->because),
+                                STR_ARG(which), because),
         .remedy = remedy_of(stall, topic, arena)};
 }

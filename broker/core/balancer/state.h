@@ -73,6 +73,9 @@ int64_t balancer_interval_ms(const struct balancer *balancer,
 /* How long until the replicas of a broker that is down, or of its failed disk, are replaced; -1: never. */
 int64_t balancer_repair_in_ms(const struct balancer *balancer, const struct watched_broker *watched,
                               int64_t now_ms);
+/* How long until those repairs may leave a partition in fewer racks; -1: never. */
+int64_t balancer_rack_wait_ms(const struct balancer *balancer, const struct watched_broker *watched,
+                              int64_t now_ms);
 /* Raises cairn.version. false: a node does not support it, as `why` says. */
 bool balancer_raise_level(struct balancer *balancer, struct buf *why);
 void balancer_set_flag(struct balancer *balancer, const char *key, bool is_set);

@@ -71,6 +71,24 @@ static void describe_broker(const struct status *status, const struct meta_broke
     out->repair_in_ms = left_ms > 0 ? left_ms : -1;
 }
 
+/* If all repairs of a broker wait for its rack, the first one starts at the rack's threshold. */
+static void count_rack_wait(const struct status *status, const struct plan_broker *found,
+                            struct describe_balancer_response_broker *out)
+{
+    const struct balancer *balancer = status->balancer;
+    const struct watched_broker *watched = balancer_watched(balancer, found->id);
+    bool all_wait = found->failed_count > 0 && found->rack_wait_count == found->failed_count;
+    if (!all_wait || !watched || out->is_removing || has_returned(status, found->id) ||
+        balancer_repair_in_ms(balancer, watched, status->call->now_ms) < 0)
+        return;
+
+    int64_t left_ms = balancer_rack_wait_ms(balancer, watched, status->call->now_ms);
+    if (left_ms < 0)
+        out->repair_in_ms = -1;
+    else if (left_ms > 0)
+        out->repair_in_ms = max_of(left_ms, out->repair_in_ms);
+}
+
 static void describe_brokers(struct status *status)
 {
     struct describe_balancer_response *response = status->response;
@@ -92,6 +110,7 @@ static void describe_brokers(struct status *status)
         if (out) {
             out->bytes = found->bytes;
             out->disk_percent = found->disk_percent;
+            count_rack_wait(status, found, out);
         }
     }
 }

@@ -27,12 +27,18 @@ static bool is_running(const struct controller *controller, int32_t id, int64_t 
            (id == controller->settings.node_id || live->proved_ms >= since_ms);
 }
 
+static int32_t count_covered(const struct image *image, struct maintenance_scope scope,
+                             const struct id_list *list)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < list->count; i++)
+        count += maintenance_covers(image, scope, list->ids[i]);
+    return count;
+}
+
 static bool covers_any(const struct image *image, struct maintenance_scope scope, const struct id_list *list)
 {
-    for (int32_t i = 0; i < list->count; i++)
-        if (maintenance_covers(image, scope, list->ids[i]))
-            return true;
-    return false;
+    return count_covered(image, scope, list) > 0;
 }
 
 /* `noun` is what a single one is called. */
@@ -69,16 +75,22 @@ static bool endangers(const struct controller *controller, const struct meta_par
            falls_short(controller, &later, scope, since_ms, min_of(min_isr_for(min_isr, target), target));
 }
 
-static const char *remedy_for(const struct topic *topic, const struct meta_partition *partition,
-                              int32_t min_isr, struct arena *arena)
+static const char *remedy_for(const struct image *image, struct maintenance_scope scope,
+                              const struct meta_partition *partition, int32_t min_isr, struct arena *arena)
 {
-    min_isr = min_isr_for(min_isr, meta_target(partition).count);
-    if (meta_target(partition).count <= min_isr)
+    const struct topic *topic = image_topic_by_id(image, partition->topic_id);
+    struct id_list target = meta_target(partition);
+
+    min_isr = min_isr_for(min_isr, target.count);
+    if (target.count <= min_isr)
         return arena_printf(
                    arena,
                    "It has no replica to spare: raise its factor with `cairn topic set-replication %s %d`",
                    shell_operand(arena, str_of(topic->name)), min_isr + 1)
             .data;
+    if (target.count - count_covered(image, scope, &target) < min_isr)
+        return "Its replicas share that rack: spread them over three or more racks with `cairn rebalance "
+               "--execute`";
     return "Wait until its other brokers are running, in sync and out of maintenance";
 }
 
@@ -101,7 +113,7 @@ static struct str partition_objection(const struct controller *controller, struc
                 min_isr = min_isr_config(&controller->settings, str_of(topic->name));
             if (endangers(controller, partition, scope, since_ms, min_isr) && count++ == 0)
                 example = arena_printf(arena, "%s-%d. %s", topic->name, i,
-                                       remedy_for(topic, partition, min_isr, arena));
+                                       remedy_for(controller->image, scope, partition, min_isr, arena));
         }
     }
 

@@ -50,8 +50,12 @@ void controller_finish_reassignment(struct meta_partition *next)
             all = false;
             come &= !ids_has(&next->adding, target.ids[i]);
         }
-    /* One that stays may be away for long. Nobody waits for it if as many come as go. */
-    if (!come || (!all && next->adding.count < next->removing.count))
+    /*
+     * One that stays may be away for long. Nobody waits for it if as many come as go, or if the balancer
+     * lowers the replication factor and keeps it for its rack.
+     */
+    bool may_wait = next->adding.count < next->removing.count && next->move_reason != MOVE_REPLICATION;
+    if (!come || (!all && may_wait))
         return;
     for (int32_t i = 0; i < next->removing.count; i++) {
         ids_remove(&next->isr, next->removing.ids[i]);

@@ -6,6 +6,8 @@
 #include "broker/front/diagnosis/findings.h"
 #include "common/shell_word.h"
 
+#include <strings.h>
+
 enum { ENOUGH_TO_LOSE_ONE = 3 };
 
 #define TEXT(...) arena_printf(&diagnosis->arena, __VA_ARGS__)
@@ -75,6 +77,68 @@ static void report_voters(struct diagnosis *diagnosis, const struct rack *rack)
                           "cairn help quorum add"));
 }
 
+static bool look_alike(struct str one, struct str other)
+{
+    one = str_trim(one);
+    other = str_trim(other);
+    return one.size == other.size && strncasecmp(one.data, other.data, (size_t)one.size) == 0;
+}
+
+static void report_similar_name(struct diagnosis *diagnosis, int32_t place)
+{
+    struct str name = diagnosis->racks.all.items[place]->name;
+
+    for (int32_t i = 0; i < place; i++) {
+        struct str other = diagnosis->racks.all.items[i]->name;
+        if (!look_alike(name, other))
+            continue;
+
+        diagnosis_add(
+            diagnosis,
+            TEXT("racks %s and %s differ only in case or white space", shell_word(&diagnosis->arena, other),
+                 shell_word(&diagnosis->arena, name)),
+            "They count as two racks, so a partition may have two replicas in one zone.",
+            STR("spell broker.rack alike on their nodes, and restart those that you change. To list "
+                "them: cairn cluster racks"));
+        return;
+    }
+}
+
+/* A misspelled name shows as a rack with fewer brokers. */
+static void note_unequal_racks(struct diagnosis *diagnosis)
+{
+    const struct rack *least = NULL, *most = NULL;
+
+    for (int32_t i = 0; i < diagnosis->racks.named; i++) {
+        const struct rack *rack = diagnosis->racks.all.items[i];
+        if (rack->brokers.count > 0 && (!least || rack->brokers.count < least->brokers.count))
+            least = rack;
+        if (!most || rack->brokers.count > most->brokers.count)
+            most = rack;
+    }
+
+    if (least && least->brokers.count < most->brokers.count)
+        vec_push(&diagnosis->notes,
+                 TEXT("rack %s has %zu brokers, and rack %s has %zu. If that is not intended, check the "
+                      "spelling of broker.rack: cairn cluster racks",
+                      shell_word(&diagnosis->arena, most->name), most->brokers.count,
+                      shell_word(&diagnosis->arena, least->name), least->brokers.count));
+}
+
+/* Each of its brokers is a finding already. */
+static void note_rack_down(struct diagnosis *diagnosis, const struct rack *rack)
+{
+    size_t down = 0;
+    for (size_t i = 0; i < diagnosis->brokers.count; i++) {
+        const struct diagnosed_broker *broker = &diagnosis->brokers.items[i];
+        down += broker->is_fenced && str_eq(broker->rack, rack->name);
+    }
+
+    if (down > 0 && down == rack->brokers.count)
+        vec_push(&diagnosis->notes, TEXT("rack %s is down: all of its brokers are fenced",
+                                         shell_word(&diagnosis->arena, rack->name)));
+}
+
 /* A plan moves a few partitions at a time, so the others may be waiting for their turn. */
 static void report_shared_racks(struct diagnosis *diagnosis, const struct partition_tally *tally)
 {
@@ -98,8 +162,12 @@ void diagnose_racks(struct diagnosis *diagnosis)
 
     if (racks_unnamed(racks))
         report_nodes_without_rack(diagnosis, racks_unnamed(racks));
-    for (int32_t i = 0; racks->named > 1 && i < racks->named; i++)
+    for (int32_t i = 0; racks->named > 1 && i < racks->named; i++) {
+        report_similar_name(diagnosis, i);
         report_voters(diagnosis, racks->all.items[i]);
+        note_rack_down(diagnosis, racks->all.items[i]);
+    }
+    note_unequal_racks(diagnosis);
     if (racks->with_brokers < ENOUGH_TO_LOSE_ONE)
         return;
 

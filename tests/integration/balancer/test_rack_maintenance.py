@@ -26,6 +26,7 @@ def test_the_brokers_of_a_rack_are_checked_together_and_all_or_none_are_marked(s
     cluster.place("crowded", "3:5:1")
     refusal = cluster.cairn("broker", "maintenance", "--rack", "c", status=1)
     assert "Stopping rack c would take 1 partitions below" in refusal and "crowded-0" in refusal
+    assert "`cairn rebalance --execute`" in refusal
     assert marked(cluster) == []
 
     rows = cluster.ask("broker", "maintenance", "--rack", "c", "--force")

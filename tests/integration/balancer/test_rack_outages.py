@@ -114,6 +114,8 @@ def test_the_balancer_waits_for_a_rack_and_gives_it_its_leaders_back(clusters):
     cluster.kill_rack("c")
     wait_for(lambda: {(stall["cause"], stall["partition_count"]) for stall in cluster.status()["stalls"]}
              == {("waiting_for_rack", 6)}, "the repairs to wait")
+    report = cluster.run("doctor").stderr
+    assert "rack c is down" in report and re.search(r"replicas of broker 3 in 2[34]\d minutes", report)
     assert spans_all_racks(cluster, "t", 12)
 
     cluster.cairn("config", "set", f"{RACK_THRESHOLD}=1000", "--all-brokers")

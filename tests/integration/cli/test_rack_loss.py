@@ -94,6 +94,12 @@ def test_two_voters_in_one_rack_and_a_broker_without_one(clusters: Clusters) -> 
     assert "\x1b" not in cluster.run("doctor").stdout + cluster.cairn("cluster", "racks")
 
 
+def test_misspelled_racks(clusters: Clusters) -> None:
+    cluster = start(clusters, "abcCa")
+    expect_findings(cluster, "racks C and c differ only in case or white space")
+    assert any(note.startswith("rack a has 2 brokers, and rack C has 1.") for note in report(cluster)["notes"])
+
+
 def test_with_two_racks_it_is_a_note(clusters: Clusters) -> None:
     cluster = start(clusters, "aab")
     cluster.create("t")

@@ -327,3 +327,29 @@ Test(balance, a_large_cluster_is_evened_from_few_candidates)
     }
     mem_free(many);
 }
+
+/* The third broker has returned, and leads nothing. */
+Test(balance, leaders_are_evened_out_within_each_topic_too)
+{
+    enum { TOPICS = 3, ALL = 9 + 51 + 600 };
+    static const int32_t sizes[TOPICS] = {9, 51, 600};
+    struct balance_broker three[3] = {{.rack = STR("a")}, {.rack = STR("b")}, {.rack = STR("c")}};
+    struct balance_partition all[ALL];
+    int32_t count = 0, led[TOPICS] = {0};
+
+    for (int32_t topic = 0; topic < TOPICS; topic++)
+        for (int32_t i = 0; i < sizes[topic]; i++)
+            all[count++] = (struct balance_partition){.topic = topic,
+                                                      .before = {.count = 3, .ids = {i % 2, 1 - i % 2, 2}}};
+
+    struct balance returned = {three, 3, all, ALL, TOPICS, BALANCE_ALL};
+    struct balance_work *work = balance_begin(&returned, (struct balance_tolerance){0});
+    balance_even_leaders(work);
+    balance_end(work);
+
+    for (int32_t i = 0; i < ALL; i++)
+        led[all[i].topic] += all[i].after.ids[0] == 2;
+    for (int32_t topic = 0; topic < TOPICS; topic++)
+        cr_assert_leq(abs(led[topic] - sizes[topic] / 3), 1 + sizes[topic] / 30, "%d of %d", led[topic],
+                      sizes[topic]);
+}

@@ -19,13 +19,18 @@ static int32_t replicas_in_c(void)
     return world_replicas_on(3) + world_replicas_on(6);
 }
 
-static void lose_c(void)
+static void lose_c_with(int16_t factor, const int32_t *assignment)
 {
     world_begin(6, six);
     world_config("min.insync.replicas", "2");
-    world_create(PARTITIONS, 3, NULL, WORLD_MIB);
+    world_create(PARTITIONS, factor, assignment, WORLD_MIB);
     world_stop(3);
     world_stop(6);
+}
+
+static void lose_c(void)
+{
+    lose_c_with(3, NULL);
 }
 
 /* ---- placement ---- */
@@ -123,7 +128,96 @@ Test(racks, a_cordoned_rack_gets_nothing)
     cr_assert_eq(replicas_in_c(), 0);
 }
 
+/* ---- replication factors ---- */
+
+static struct alter_balancer_response set_factor(int32_t factor)
+{
+    return world_alter((struct alter_balancer_request){
+        .action = BALANCER_SET_REPLICATION, .topic = STR("t"), .replication_factor = factor});
+}
+
+static void expect_spread(int32_t in_sync)
+{
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        cr_assert_eq(cluster_partition(i)->replicas.count, 3);
+        cr_assert_eq(count_racks(&cluster_partition(i)->replicas), 3);
+        cr_assert_eq(cluster_partition(i)->isr.count, in_sync);
+    }
+}
+
+Test(racks, a_lower_factor_keeps_the_replica_in_a_rack_that_is_down)
+{
+    static const int32_t assignments[][4] = {{1, 4, 2, 3}, {3, 2, 5, 1}, {3, 6, 1, 2}};
+    for (size_t i = 0; i < countof(assignments); i++) {
+        if (i > 0)
+            world_end();
+        lose_c_with(4, assignments[i]);
+        cr_assert_eq(set_factor(3).error_code, KE_NONE);
+        world_run(5000);
+        expect_spread(2);
+    }
+}
+
+Test(racks, a_lower_factor_keeps_min_isr_before_the_rack)
+{
+    lose_c_with(4, (const int32_t[]){1, 4, 2, 3});
+    world_config("min.insync.replicas", "3");
+    cr_assert_eq(set_factor(3).error_code, KE_NONE);
+    world_run(5000);
+    cr_assert_eq(replicas_in_c(), 0);
+}
+
+Test(racks, a_higher_factor_is_refused_until_the_rack_is_back)
+{
+    lose_c_with(2, (const int32_t[]){1, 2});
+    cr_assert_geq(str_find(set_factor(3).error_message, "belongs in a rack that is down"), 0);
+
+    world_start(6, "c");
+    cr_assert_eq(set_factor(3).error_code, KE_NONE);
+    world_run(MINUTES(1));
+    expect_spread(3);
+}
+
+/* ---- spread ---- */
+
+Test(racks, replicas_that_full_disks_keep_in_one_rack_are_a_stall)
+{
+    world_begin(6, six);
+    for (int32_t id = 1; id <= 6; id++)
+        world.foreign_bytes[id] = world.disk_bytes[id] / 100 * 81;
+    world_create(PARTITIONS, 3, (const int32_t[]){1, 4, 2}, WORLD_MIB);
+    world_run(MINUTES(2));
+
+    struct describe_balancer_response status = world_status();
+    cr_assert(str_is(status.state, "stalled"));
+    cr_assert(str_is(status.stalls.items[0].cause, "no_disk_space"));
+    cr_assert_eq(str_find(status.stalls.items[0].message, "Replicas that share a rack cannot be spread (12"),
+                 0);
+    cr_assert_not(str_empty(status.stalls.items[0].remedy));
+
+    world.foreign_bytes[3] = 0;
+    world_run(MINUTES(2));
+    cr_assert_not(world_has_stall("no_disk_space"));
+    expect_spread(3);
+}
+
 /* ---- repairs ---- */
+
+Test(racks, the_status_counts_down_to_the_first_repair)
+{
+    lose_c();
+    world_run(MINUTES(1));
+    cr_assert_eq(world_status().brokers.items[2].repair_in_ms / MINUTES(1), RACK_MINUTES - 1);
+    cr_assert_not(world_has_stall("waiting_for_threshold"));
+
+    world_config(RACK_THRESHOLD, "-1");
+    world_run(MINUTES(1));
+    cr_assert_eq(world_status().brokers.items[2].repair_in_ms, -1);
+
+    world_start(6, "c");
+    world_run(MINUTES(1));
+    cr_assert_eq(world_status().brokers.items[2].repair_in_ms / MINUTES(1), 12);
+}
 
 Test(racks, a_repair_waits_4_hours_for_a_rack)
 {
