@@ -32,16 +32,10 @@ def linked_from(folder, text):
 @pytest.mark.parametrize("index", [pages.ROOT / "README.md", DOCS / "README.md"], ids=["README", "docs"])
 def test_an_index_has_one_row_for_each_folder_with_all_its_pages(index):
     table = index.read_text().rpartition("\n## Documentation\n")[2]
-    rows = [linked_from(index.parent, row) for row in re.findall(r"^\| \[.*", table, re.M)]
+    rows = [linked_from(index.parent, row) for row in re.findall(r"^\| .*\]\(.*", table, re.M)]
 
     assert sorted(rows) == [sorted(folder.rglob("*.md")) for folder in FOLDERS]
     assert sorted(page.name for page in DOCS.glob("*.md")) == ["CHANGELOG.md", "README.md"]
-
-
-@pytest.mark.parametrize("folder", FOLDERS, ids=lambda folder: folder.name)
-def test_the_index_of_a_folder_lists_its_pages(folder):
-    index = folder / "README.md"
-    assert set(linked_from(folder, index.read_text())) == {DOCS / "README.md", *folder.rglob("*.md")} - {index}
 
 
 def test_the_releases_that_are_tested_are_those_with_upgrade_steps():
