@@ -1,4 +1,4 @@
-"""The bar charts of the benchmarks page, as SVG files in build/bench/."""
+"""The bar charts of a run, as SVG files in build/bench/."""
 import html
 import pathlib
 
