@@ -7,10 +7,17 @@
 #include "common/config.h"
 
 #define OPENSSL_WAY "Cairn uses OpenSSL, not Java's TLS implementation."
-#define OAUTH_ONLY "Cairn cannot load Java classes. Only the built-in classes for OAUTHBEARER have an effect."
+#define NO_PROVIDER OPENSSL_WAY " With TLS, a custom value stops the start."
+#define NO_CLASS "Cairn cannot load Java classes, so a custom one stops the start."
+#define OAUTH_ONLY NO_CLASS " Only the built-in classes for OAUTHBEARER have an effect."
 #define NO_ASSERTION "A node gets its token with a client secret or from a file, not with an assertion."
 #define NO_REMOTE "Tiered storage is built in, and does not need this."
 #define NO_WARMUP "No warm-up tasks are assigned."
+#define FIXED "This is not configurable in Cairn."
+#define NO_PURGATORY "There is no purgatory to purge: a delayed request is removed when it completes."
+#define NO_LINGER "Records are appended without a linger time."
+#define NO_BUFFERS "The coordinators do not cache buffers."
+#define ON_LOOPS "The coordinators run on the data loops; see num.io.threads."
 
 #define ROW(name_, type_, scope_, value_, doc_)                                              \
     {                                                                                        \
@@ -30,16 +37,16 @@ const struct option inert_options[] = {
     INERT("replica.socket.receive.buffer.bytes", INT, "65536", "The kernel sizes socket buffers automatically."),
     INERT("log.flush.offset.checkpoint.interval.ms", INT, "60000", "Checkpoints follow replica.high.watermark.checkpoint.interval.ms."),
     INERT("log.flush.start.offset.checkpoint.interval.ms", INT, "60000", "Checkpoints follow replica.high.watermark.checkpoint.interval.ms."),
-    INERT("controller.quorum.append.linger.ms", INT, "25", "Metadata records are appended without a linger time."),
+    INERT("controller.quorum.append.linger.ms", INT, "25", NO_LINGER),
     INERT("metadata.max.retention.ms", LONG, "604800000", "Old segments of the metadata log are deleted after a snapshot."),
     INERT("metadata.max.idle.interval.ms", INT, "500", "No no-op records are written to the metadata log."),
-    INERT("request.timeout.ms", INT, "30000", "Kafka's timeout for requests between brokers. Cairn uses its own timeouts."),
-    INERT("fetch.purgatory.purge.interval.requests", INT, "1000", "There is no purgatory to purge: a delayed fetch is removed when it completes."),
-    INERT("producer.purgatory.purge.interval.requests", INT, "1000", "There is no purgatory to purge: a delayed produce is removed when it completes."),
-    INERT("offsets.load.buffer.size", INT, "5242880", "Kafka's buffer size for loading __consumer_offsets. Not configurable in Cairn."),
-    INERT("offsets.commit.timeout.ms", INT, "5000", "Kafka's timeout for replicating an offset commit. Not configurable in Cairn."),
+    INERT("request.timeout.ms", INT, "30000", FIXED),
+    INERT("fetch.purgatory.purge.interval.requests", INT, "1000", NO_PURGATORY),
+    INERT("producer.purgatory.purge.interval.requests", INT, "1000", NO_PURGATORY),
+    INERT("offsets.load.buffer.size", INT, "5242880", FIXED),
+    INERT("offsets.commit.timeout.ms", INT, "5000", FIXED),
     INERT("transaction.abort.timed.out.transaction.cleanup.interval.ms", INT, "10000", "A transaction is aborted as soon as it times out, not by a periodic check."),
-    INERT("transaction.state.log.load.buffer.size", INT, "5242880", "Kafka's buffer size for loading __transaction_state. Not configurable in Cairn."),
+    INERT("transaction.state.log.load.buffer.size", INT, "5242880", FIXED),
     INERT("group.coordinator.rebalance.protocols", LIST, "classic,consumer", "All supported group protocols are always enabled."),
     INERT("controlled.shutdown.max.retries", INT, "3", "Applies only to the controlled shutdown of Kafka with ZooKeeper."),
     INERT("controlled.shutdown.retry.backoff.ms", LONG, "5000", "Applies only to the controlled shutdown of Kafka with ZooKeeper."),
@@ -48,27 +55,27 @@ const struct option inert_options[] = {
     INERT("log.message.downconversion.enable", BOOLEAN, "true", "Only message format v2 is supported."),
     DYNAMIC("metric.reporters", LIST, NULL, "Cairn cannot load Java classes."),
     INERT("auto.include.jmx.reporter", BOOLEAN, "true", "There is no JMX. Metrics are served for Prometheus; see admin.listeners."),
-    INERT("group.coordinator.threads", INT, "1", "The group coordinator runs on the data loops; see num.io.threads."),
+    INERT("group.coordinator.threads", INT, "1", ON_LOOPS),
     INERT("group.coordinator.background.threads", INT, "2", "Regular expression subscriptions are resolved on the shared background threads."),
-    DYNAMIC("group.coordinator.cached.buffer.max.bytes", INT, "1048588", "The group coordinator does not cache buffers."),
+    DYNAMIC("group.coordinator.cached.buffer.max.bytes", INT, "1048588", NO_BUFFERS),
     INERT("group.consumer.assignor.offload.enable", BOOLEAN, "true", "Assignments are always computed on the group's data loop."),
     INERT("group.share.assignor.offload.enable", BOOLEAN, "true", "Assignments are always computed on the group's data loop."),
     INERT("group.streams.assignor.offload.enable", BOOLEAN, "true", "Assignments are always computed on the group's data loop."),
     INERT("group.consumer.regex.refresh.interval.ms", INT, "600000", "Regular expression subscriptions are refreshed when topics change."),
-    INERT("group.coordinator.append.linger.ms", INT, "10", "The group coordinator appends records without a linger time."),
+    INERT("group.coordinator.append.linger.ms", INT, "10", NO_LINGER),
     INERT("control.plane.listener.name", STRING, NULL, "KRaft has no control plane listener; see controller.listener.names."),
     INERT("early.start.listeners", LIST, NULL, "Each listener opens when the node is able to serve it."),
     INERT("eligible.leader.replicas.enable", BOOLEAN, "false", "Eligible leader replicas (ELR) are always enabled."),
-    INERT("controller.socket.timeout.ms", INT, "30000", "Kafka's socket timeout between controller and brokers. Cairn uses its own timeouts."),
-    INERT("replica.fetch.backoff.ms", INT, "1000", "Kafka's delay after a failed replica fetch. Not configurable in Cairn."),
-    INERT("delete.records.purgatory.purge.interval.requests", INT, "1", "There is no purgatory to purge: a delayed DeleteRecords request is removed when it completes."),
+    INERT("controller.socket.timeout.ms", INT, "30000", FIXED),
+    INERT("replica.fetch.backoff.ms", INT, "1000", FIXED),
+    INERT("delete.records.purgatory.purge.interval.requests", INT, "1", NO_PURGATORY),
     INERT("broker.id.generation.enable", BOOLEAN, "true", "Node IDs are not generated; see node.id."),
     INERT("reserved.broker.max.id", INT, "1000", "Node IDs are not generated; see node.id."),
-    INERT("num.replica.alter.log.dirs.threads", INT, NULL, "Kafka's thread count for moving replicas between log directories. Not configurable in Cairn."),
+    INERT("num.replica.alter.log.dirs.threads", INT, NULL, FIXED),
     INERT("socket.connection.setup.timeout.max.ms", LONG, "30000", "The connection setup timeout does not grow; see socket.connection.setup.timeout.ms."),
-    INERT("create.topic.policy.class.name", CLASS, NULL, "Cairn cannot load Java classes."),
-    INERT("alter.config.policy.class.name", CLASS, NULL, "Cairn cannot load Java classes."),
-    INERT("client.quota.callback.class", CLASS, NULL, "Cairn cannot load Java classes."),
+    INERT("create.topic.policy.class.name", CLASS, NULL, NO_CLASS),
+    INERT("alter.config.policy.class.name", CLASS, NULL, NO_CLASS),
+    INERT("client.quota.callback.class", CLASS, NULL, NO_CLASS),
     INERT("kafka.metrics.reporters", LIST, NULL, "Cairn cannot load Java classes."),
     INERT("kafka.metrics.polling.interval.secs", INT, "10", "Cairn cannot load Java classes."),
     INERT("metrics.num.samples", INT, "2", "Applies only to Kafka's Java metrics."),
@@ -79,8 +86,8 @@ const struct option inert_options[] = {
     INERT("unstable.feature.versions.enable", BOOLEAN, "false", "All supported versions are always enabled."),
     INERT("log.dir.failure.timeout.ms", LONG, "30000", "A failed log directory is reported as soon as the controller is reachable."),
     INERT("metadata.log.max.snapshot.interval.ms", LONG, "3600000", "Metadata snapshots are taken by size only; see metadata.log.max.record.bytes.between.snapshots."),
-    INERT("add.partitions.to.txn.retry.backoff.ms", INT, "20", "Kafka's delay before it retries adding a partition to a transaction. Not configurable in Cairn."),
-    INERT("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", "Kafka's delay before it retries adding a partition to a transaction. Not configurable in Cairn."),
+    INERT("add.partitions.to.txn.retry.backoff.ms", INT, "20", FIXED),
+    INERT("add.partitions.to.txn.retry.backoff.max.ms", INT, "100", FIXED),
     INERT("group.share.assignors", LIST, "simple", "Share groups always use the built-in assignor."),
     INERT("group.streams.topology.description.plugin.class", CLASS, NULL, "Cairn cannot load Java classes. The group coordinator keeps topology descriptions in memory."),
 
@@ -94,38 +101,38 @@ const struct option inert_options[] = {
     INERT("unclean.leader.election.interval.ms", LONG, "300000", "An unclean leader election is held as soon as it is enabled and possible."),
     INERT("log.initial.task.delay.ms", LONG, "30000", "Log maintenance starts without an initial delay."),
     INERT("producer.id.expiration.check.interval.ms", INT, "600000", "Each partition is checked for expired producer IDs about once a minute."),
-    INERT("group.share.initialize.retry.interval.ms", INT, "30000", "Share partition initialization is retried at an interval that is not configurable."),
+    INERT("group.share.initialize.retry.interval.ms", INT, "30000", FIXED),
     INERT("group.streams.max.warmup.replicas", INT, "20", NO_WARMUP),
     INERT("group.streams.num.warmup.replicas", INT, "2", NO_WARMUP),
-    INERT("share.coordinator.state.topic.prune.interval.ms", INT, "300000", "Share group state is pruned on a schedule that is not configurable."),
-    INERT("share.coordinator.cold.partition.snapshot.interval.ms", INT, "300000", "Share group state is pruned on a schedule that is not configurable."),
+    INERT("share.coordinator.state.topic.prune.interval.ms", INT, "300000", FIXED),
+    INERT("share.coordinator.cold.partition.snapshot.interval.ms", INT, "300000", FIXED),
     INERT("remote.log.index.file.cache.ttl.ms", LONG, "900000", NO_REMOTE),
     INERT("remote.log.manager.task.retry.jitter", DOUBLE, "0.2", NO_REMOTE),
 
     /* Who relies on these must not find the doors open. */
-    {.name = "transaction.two.phase.commit.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = "Two-phase commit (KIP-939) is not supported.",
+    {.name = "transaction.two.phase.commit.enable", .type = OPTION_BOOLEAN, .scope = OPTION_INERT, .value = "false", .doc = "Two-phase commit (KIP-939) is not supported, so true stops the start.",
      .refused = "two-phase commit is not supported, so transactions would still time out; remove this config to run without it"},
     {.name = "group.share.dlq.manager.class.name", .type = OPTION_STRING, .scope = OPTION_INERT,
-     .value = "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", .doc = "Dead-letter records are always written to the group's dead-letter topic.",
+     .value = "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", .doc = NO_CLASS,
      .refused = "Cairn cannot load Java classes, so dead-letter records would not reach this one; remove this config to use the default"},
     {.name = "group.share.persister.class.name", .type = OPTION_STRING, .scope = OPTION_INERT,
-     .value = "org.apache.kafka.server.share.persister.DefaultStatePersister", .doc = "Share group state is always stored in __share_group_state.",
+     .value = "org.apache.kafka.server.share.persister.DefaultStatePersister", .doc = NO_CLASS,
      .refused = "Cairn cannot load Java classes, so share groups would not find the state stored by this persister; remove this config to use the default"},
 
     /* TLS. */
-    INERT("ssl.provider", STRING, NULL, OPENSSL_WAY),
-    INERT("ssl.keymanager.algorithm", STRING, "SunX509", OPENSSL_WAY),
-    INERT("ssl.trustmanager.algorithm", STRING, "PKIX", OPENSSL_WAY),
+    INERT("ssl.provider", STRING, NULL, NO_PROVIDER),
+    INERT("ssl.keymanager.algorithm", STRING, "SunX509", NO_PROVIDER),
+    INERT("ssl.trustmanager.algorithm", STRING, "PKIX", NO_PROVIDER),
     INERT("ssl.secure.random.implementation", STRING, NULL, OPENSSL_WAY),
-    INERT("ssl.engine.factory.class", CLASS, NULL, "Cairn cannot load Java classes."),
-    INERT("security.providers", STRING, NULL, "Cairn cannot load Java classes."),
-    INERT("principal.builder.class", CLASS, NULL, "Cairn cannot load Java classes."),
+    INERT("ssl.engine.factory.class", CLASS, NULL, NO_CLASS),
+    INERT("security.providers", STRING, NULL, NO_CLASS),
+    INERT("principal.builder.class", CLASS, NULL, NO_CLASS),
 
     /* SASL. */
     INERT("sasl.server.callback.handler.class", CLASS, NULL, OAUTH_ONLY),
-    INERT("sasl.client.callback.handler.class", CLASS, NULL, "Cairn cannot load Java classes."),
+    INERT("sasl.client.callback.handler.class", CLASS, NULL, NO_CLASS),
     INERT("sasl.login.callback.handler.class", CLASS, NULL, OAUTH_ONLY),
-    INERT("sasl.login.class", CLASS, NULL, "Cairn cannot load Java classes."),
+    INERT("sasl.login.class", CLASS, NULL, NO_CLASS),
     INERT("sasl.kerberos.kinit.cmd", STRING, "/usr/bin/kinit", "Tickets are renewed through the Kerberos library; no command is run."),
     INERT("sasl.oauthbearer.assertion.algorithm", STRING, "RS256", NO_ASSERTION),
     INERT("sasl.oauthbearer.assertion.claim.aud", STRING, NULL, NO_ASSERTION),
@@ -140,11 +147,11 @@ const struct option inert_options[] = {
     INERT("sasl.oauthbearer.assertion.template.file", STRING, NULL, NO_ASSERTION),
 
     /* Share groups. */
-    DYNAMIC("share.coordinator.cached.buffer.max.bytes", INT, "1048588", "The share coordinator does not cache buffers."),
-    INERT("share.fetch.purgatory.purge.interval.requests", INT, "1000", "There is no purgatory to purge: a delayed share fetch is removed when it completes."),
-    INERT("share.coordinator.threads", INT, "1", "The share coordinator runs on the data loops; see num.io.threads."),
-    INERT("share.coordinator.load.buffer.size", INT, "5242880", "Kafka's buffer size for loading __share_group_state. Not configurable in Cairn."),
-    INERT("share.coordinator.append.linger.ms", INT, "-1", "The share coordinator appends records without a linger time."),
+    DYNAMIC("share.coordinator.cached.buffer.max.bytes", INT, "1048588", NO_BUFFERS),
+    INERT("share.fetch.purgatory.purge.interval.requests", INT, "1000", NO_PURGATORY),
+    INERT("share.coordinator.threads", INT, "1", ON_LOOPS),
+    INERT("share.coordinator.load.buffer.size", INT, "5242880", FIXED),
+    INERT("share.coordinator.append.linger.ms", INT, "-1", NO_LINGER),
     INERT("share.coordinator.write.timeout.ms", INT, "5000", "Share state writes have no timeout: they complete when committed or when leadership moves."),
 
     /* Remote storage cannot be switched on. */

@@ -153,7 +153,7 @@ const struct option tier_options[] = {
     {.name = "rsm.config.encryption.enabled", .type = OPTION_BOOLEAN, .scope = OPTION_STATIC, .value = "false",
      .doc = "Must be false: Cairn does not encrypt segments. Use the bucket's server-side encryption."},
     {.name = "rsm.config.segment.format", .type = OPTION_STRING, .scope = OPTION_STATIC, .value = "kafka",
-     .doc = "Must be kafka: Cairn writes no Iceberg tables."},
+     .doc = "Must be kafka. For Iceberg tables, see the topic config iceberg.enable."},
 };
 /* clang-format on */
 const size_t tier_option_count = countof(tier_options);
