@@ -22,6 +22,11 @@ from support.cluster import BROKER_PORT, CONTROLLER_PORT, GUARD_S, Cluster  # no
 PART = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.S)
 API_VERSIONS = 18
 
+COLUMNS = ("Config", "Type", "Default", "Description")
+ALIAS = re.compile(r"(?:Another name for|Another spelling of|Aiven's name for) (\S+)\.")
+BOUND = re.compile(r"(Lowest|Highest) value allowed for the group config (\S+)\.")
+ONLY_A_DEFAULT = re.compile(r"^Default for the (topic|group) config |The group config \S+ overrides it\.$")
+
 
 def prose(text):
     """`text` as Markdown that shows it literally. What it has in backticks stays code."""
@@ -39,24 +44,82 @@ def table(header, rows):
     return "\n".join([lines[0], "|---" * len(header) + "|", *lines[1:]]) + "\n"
 
 
+def values_of(config):
+    """Its range or choices, unless they say nothing: a lowest value around 0, or a choice that differs only in case."""
+    if re.fullmatch(r"any|(-\d+|0|1) or more", config["range"]):
+        return ""
+    choices = config["range"].split("|")
+    return ", ".join(one for one in choices if one.upper() == one or one.upper() not in choices)
+
+
 def config_row(config):
-    kind = config["type"] if config["range"] == "any" else "%s: %s" % (config["type"], config["range"].replace("|", ", "))
-    default = code(config["default"])
-    if config["default_from"]:
-        default += " (broker's %s)" % code(config["default_from"])
-    return code(config["name"]), prose(kind), default.strip(), prose(config["meaning"])
+    kind = ": ".join(filter(None, (config["type"], values_of(config))))
+    return code(config["name"]), prose(kind), code(config["default"]), prose(config["meaning"])
+
+
+def overriding_row(config, broker):
+    """The row of a topic's or group's config, which also names `broker`, the config that gives its default."""
+    name, kind, default, meaning = config_row(config)
+    if broker:
+        name += " (%s)" % code(broker["name"])
+        if values_of(broker) != values_of(config):
+            meaning += " The broker's config allows %s." % values_of(broker)
+    return name, kind, default, meaning
+
+
+def repeats(broker, config):
+    """Whether the text of a broker's config says no more than that of the topic's or group's config that overrides it."""
+    return broker["meaning"] == config["meaning"] or bool(ONLY_A_DEFAULT.search(broker["meaning"]))
+
+
+def bounds_table(bounds):
+    rows = {}
+    for config in bounds:
+        side, bounded = BOUND.fullmatch(config["meaning"]).groups()
+        rows.setdefault(bounded, {})[side] = code("%s=%s" % (config["name"], config["default"]))
+    return table(("Lowest value", "Highest value"), [(row.get("Lowest", ""), row.get("Highest", "")) for _, row in sorted(rows.items())])
+
+
+def aliases_table(aliases):
+    return table(("Key", "Stands for"), [(code(one["name"]), code(ALIAS.fullmatch(one["meaning"])[1])) for one in aliases])
+
+
+def reasons_list(inert):
+    names = {}
+    for config in inert:
+        reason = config["meaning"].removeprefix("Has no effect: ")
+        names.setdefault(reason[0].upper() + reason[1:], []).append(code(config["name"]))
+    return "".join("- %s: %s\n" % (", ".join(keys), prose(reason)) for reason, keys in names.items())
 
 
 def configs(binary):
-    """One table for each kind of resource and way to change it, in the words of `cairn config explain`."""
-    groups = {}
-    for config in json.loads(subprocess.check_output([binary, "config", "explain", "-o", "json"])):
-        groups.setdefault((config["of"], config["scope"]), []).append(config)
-    order = sorted(groups, key=lambda key: ("effect" in key[1], key[0] != "brokers", key[0] != "topics", key[1]))
-    return "\n".join(
-        "### %s: %s\n\n" % (resource.capitalize(), scope) +
-        table(("Config", "Type", "Default", "Description"), map(config_row, sorted(groups[resource, scope], key=lambda one: one["name"])))
-        for resource, scope in order)
+    """Each config in the words of `cairn config explain`. What several configs have in common is said once."""
+    known = sorted(json.loads(subprocess.check_output([binary, "config", "explain", "-o", "json"])), key=lambda one: one["name"])
+    brokers = {one["name"]: one for one in known if one["of"] == "brokers"}
+    left = list(known)
+
+    def take(wanted):
+        taken = [one for one in left if wanted(one)]
+        left[:] = [one for one in left if not wanted(one)]
+        return taken
+
+    def overriding_table(resource):
+        own = take(lambda one: one["of"] == resource)
+        repeated = {one["default_from"] for one in own if one["default_from"] and repeats(brokers[one["default_from"]], one)}
+        take(lambda one: one["of"] == "brokers" and one["name"] in repeated)
+        return table(("Config (broker's config)", *COLUMNS[1:]), [overriding_row(one, brokers.get(one["default_from"])) for one in own])
+
+    inert = reasons_list(take(lambda one: "without effect" in one["scope"]))
+    aliases = aliases_table(take(lambda one: ALIAS.fullmatch(one["meaning"])))
+    bounds = bounds_table(take(lambda one: BOUND.fullmatch(one["meaning"])))
+    sections = {"Topics": overriding_table("topics"), "Groups": overriding_table("groups")}
+
+    for scope in sorted({one["scope"] for one in left}):
+        sections["Brokers: " + scope] = table(COLUMNS, map(config_row, take(lambda one: one["scope"] == scope)))
+    sections["Brokers: limits for group configs, with a restart"] = bounds
+    sections["Other names"] = aliases
+    sections["Kafka's configs that have no effect"] = inert
+    return "\n".join("### %s\n\n%s" % section for section in sections.items())
 
 
 def advertised(host, port):
@@ -83,8 +146,14 @@ def apis(binary):
         cluster.close()
     schemas = "".join(path.read_text() for path in (ROOT / "protocol/schema").glob("*.schema"))
     names = {int(key): name.title().replace("_", "") for key, name in re.findall(r"^api (\d+) (\w+)", schemas, re.M)}
-    return table(("Key", "API", "Broker listener", "Controller listener"),
-                 [(key, names[key], broker.get(key, ""), controller.get(key, "")) for key in sorted({*broker, *controller})])
+
+    listeners = {
+        "Both listeners": {key: versions for key, versions in broker.items() if controller.get(key) == versions},
+        "The broker listener": {key: versions for key, versions in broker.items() if controller.get(key) != versions},
+        "The controller listener": {key: versions for key, versions in controller.items() if broker.get(key) != versions},
+    }
+    return "\n".join("**%s:** %s.\n" % (listener, ", ".join("%s %s" % one for one in sorted((names[key], served[key]) for key in served)))
+                     for listener, served in listeners.items())
 
 
 def help_text(binary):
