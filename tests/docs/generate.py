@@ -45,10 +45,13 @@ def table(header, rows):
 
 
 def values_of(config):
-    """Its range or choices, unless they say nothing: a lowest value around 0, or a choice that differs only in case."""
+    """Its range or choices, without what says nothing: a lowest value around 0, or choices that its description has."""
     if re.fullmatch(r"any|(-\d+|0|1) or more", config["range"]):
         return ""
+
     choices = config["range"].split("|")
+    if len(choices) > 1 and set(choices) <= set(re.findall(r"[\w-]+", config["meaning"])):
+        return ""
     return ", ".join(one for one in choices if one.upper() == one or one.upper() not in choices)
 
 
