@@ -118,7 +118,7 @@ def configs(binary):
     sections = {"Topics": overriding_table("topics"), "Groups": overriding_table("groups")}
 
     for scope in sorted({one["scope"] for one in left}):
-        sections["Brokers: " + scope] = table(COLUMNS, map(config_row, take(lambda one: one["scope"] == scope)))
+        sections["Brokers: " + scope] = table(COLUMNS, [config_row(one) for one in left if one["scope"] == scope])
     sections["Brokers: limits for group configs, with a restart"] = bounds
     sections["Other names"] = aliases
     sections["Kafka's configs that have no effect"] = inert
