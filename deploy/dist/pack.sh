@@ -29,14 +29,6 @@ check_self_contained() {
 $("${tools}objdump" -T "$1" | grep -F "GLIBC_$newest")"
 }
 
-# DIRECTORY gets docs/. A build of the examples leaves folders below theirs, which stay out.
-install_docs() {
-    local file
-    for file in docs/*.md docs/*/*.* docs/applications/examples/*.*; do
-        install -D -m 644 "$file" "$1/$file"
-    done
-}
-
 # BINARY TARGET
 install_stripped() {
     "${tools}strip" --remove-section=.comment -o "$2" "$1"
@@ -60,8 +52,7 @@ stage() {
     # The packages create the user. DynamicUser would move the data to /var/lib/private, where only root can go.
     sed -i '/^# systemd allocates/d; /^DynamicUser=/d' "$root/usr/lib/systemd/system/cairn.service"
     gzip -9n "$root/usr/share/man/man1/cairn.1"
-    install -D -m 644 -t "$root/usr/share/doc/cairn" README.md
-    install_docs "$root/usr/share/doc/cairn"
+    deploy/dist/manual.sh "$root/usr/share/doc/cairn"
 }
 
 pack_tarball() {
@@ -69,9 +60,9 @@ pack_tarball() {
     mkdir "$root"
     install_stripped "$built/cairn-static" "$root/cairn"
     install -m 755 deploy/install.sh "$root"
-    install -m 644 deploy/cairn.service deploy/server.properties LICENSE README.md "$root"
+    install -m 644 deploy/cairn.service deploy/server.properties LICENSE "$root"
     install -m 644 "$libraries/NOTICES" "$root/THIRD-PARTY-NOTICES"
-    install_docs "$root"
+    deploy/dist/manual.sh "$root"
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
         gzip -n >"$out/$name.tar.gz"
 }
