@@ -23,7 +23,6 @@ for ((i = 0; i < ${#queue[@]}; i++)); do
 
     if [ -d "$path" ]; then
         mkdir -p "$target/$path"
-        [ ! -e "$path/README.md" ] || queue+=("$path/README.md")
         continue
     fi
 
