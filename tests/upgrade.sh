@@ -17,7 +17,7 @@ if [ -n "${OTHER:-}" ]; then
     exit
 fi
 
-# The releases of docs/operate/upgrading.md, oldest first: the one without a version, 1.0.0, 1.1.0 and 1.2.0.
+# The releases of docs/CHANGELOG.md, oldest first: the one without a version, 1.0.0, 1.1.0 and 1.2.0.
 [ $# -gt 0 ] || set -- 3484347 95c57730 c1f2a86b 0798acd5
 for commit in $(printf '%s\n' "$@" | tests/slice.sh); do
     dir=build/released/$commit

@@ -40,7 +40,7 @@ def test_an_index_has_one_row_for_each_folder_with_all_its_pages(index):
 
 def test_the_releases_that_are_tested_are_those_with_upgrade_steps():
     tested = re.search(r"set -- (.*)", (pages.ROOT / "tests/upgrade.sh").read_text())[1].split()
-    text = (DOCS / "CHANGELOG.md").read_text() + (DOCS / "operate/upgrading.md").read_text()
+    text = (DOCS / "CHANGELOG.md").read_text()
     steps = [heading for heading in pages.headings(text) if heading.startswith("From ")]
 
     assert steps == [f"From {RELEASES[commit]}" for commit in reversed(tested)]
