@@ -57,7 +57,9 @@ def values_of(config):
 
 def config_row(config):
     kind = ": ".join(filter(None, (config["type"], values_of(config))))
-    return code(config["name"]), prose(kind), code(config["default"]), prose(config["meaning"])
+    follows_cores = config["name"] == "num.io.threads"  # A node reports Kafka's default, and does not use it.
+    default = "By the cores" if follows_cores else code(config["default"])
+    return code(config["name"]), prose(kind), default, prose(config["meaning"])
 
 
 def overriding_row(config, broker):

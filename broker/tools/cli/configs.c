@@ -280,7 +280,7 @@ static void explain(struct table *table, int8_t type, const struct topic_option 
     table_text(table, str_of(owned ? config_topic_default(&nothing, owned, number) : option->value));
     table_text(table, owned ? str_of(owned->broker_name) : STR_NULL);
     put_range(table, option);
-    table_text(table, option_is_inert(option) ? STR("accepted, but without effect here")
+    table_text(table, option_is_inert(option) ? STR("without effect here")
                       : type == RESOURCE_BROKER && dynamic_needs_mark(str_of(option->name))
                           ? STR("per broker, when a listener is opened")
                       : option->scope == OPTION_STATIC
