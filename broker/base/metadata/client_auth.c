@@ -68,6 +68,13 @@ static struct client_auth_gap describe_gap(struct str item, int32_t requiring_id
     return (struct client_auth_gap){{item.data, size}, {slash + 1, item.size - size - 1}, requiring_id};
 }
 
+/* Nodes may differ in whether they have single sign-on, but not in how they read its claims. */
+static bool is_about_claims(struct str item)
+{
+    struct str config = describe_gap(item, -1).config;
+    return str_take_prefix(&config, "admin.oidc.") && !str_is(config, "issuer");
+}
+
 static bool falls_short(struct str value, struct str strict)
 {
     if (str_empty(strict) || str_eq(value, strict))
@@ -152,7 +159,8 @@ static struct client_auth_gap find_gap(const struct image *image, const struct r
         if (falls_short(value, strict_value(last_report, item)))
             return describe_gap(item, id);
 
-        bool may_differ = is_http(item) && (!str_empty(value) || (only_unset && !is_new));
+        bool is_free_choice = !str_empty(value) && !is_about_claims(item);
+        bool may_differ = is_http(item) && (is_free_choice || (only_unset && !is_new));
         if (may_differ || has_dynamic_truststore(own, describe_gap(item, id)))
             continue;
 

@@ -26,6 +26,9 @@ static const struct login_config mapping_config = {MAPPING_CONFIG, "DEFAULT", NU
 static const struct login_config access_config = {ADMIN_ACCESS_CONFIG, "read-only", NULL, NULL};
 static const struct login_config issuer_config = {"admin.oidc.issuer", "none", NULL, NULL};
 static const struct login_config claim_configs[] = {
+    {"admin.oidc.scope", "openid profile email", NULL, NULL}, /* Some providers send groups only on request.
+                                                               */
+    {"admin.oidc.principal.prefix", "oidc:", NULL, NULL},
     {"admin.oidc.sub.claim.name", "sub", NULL, NULL},
     {"admin.oidc.groups.claim.name", "none", NULL, NULL},
     {"admin.oidc.required.claims", "none", NULL, NULL},

@@ -34,7 +34,7 @@ NODISCARD enum err oidc_check_config(const struct config *config, struct buf *wh
 NODISCARD enum err oidc_open(struct runtime *runtime, struct oidc **oidc, struct buf *why);
 void oidc_close(struct oidc *oidc); /* NULL is fine. Its exchanges still call back, at once or later. */
 
-/* Appends what a session's stamp is made of: the issuer and the client id. */
+/* Appends what a session's stamp is made of: the provider, the client, and how claims are read. */
 void oidc_put_credential(const struct oidc *oidc, struct buf *out);
 
 /* Why no login can begin or end now, for anybody to read. NULL: one can. */

@@ -267,9 +267,15 @@ void oidc_put_logout_url(const struct oidc *oidc, const char *id_token, struct b
         oidc_put_parameter(out, "id_token_hint", id_token);
 }
 
+/* A node that reads the claims in another way may have missed a group, so its sessions count nowhere else. */
 void oidc_put_credential(const struct oidc *oidc, struct buf *out)
 {
-    buf_printf(out, "%s\n%s\n", oidc->settings.issuer, oidc->settings.client_id);
+    const struct oidc_settings *settings = &oidc->settings;
+    buf_printf(out, "%s\n%s\n%s\n%s\n%s\n%s\n", settings->issuer, settings->client_id, settings->scope,
+               settings->prefix, settings->user.name, settings->groups.name ? settings->groups.name : "");
+
+    for (size_t i = 0; i < (size_t)settings->required_count; i++)
+        buf_printf(out, "%s=%s\n", settings->required[i].name, settings->required[i].value);
 }
 
 /* ---- life cycle ---- */

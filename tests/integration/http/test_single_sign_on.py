@@ -236,12 +236,12 @@ def test_a_session_ends_with_its_time_or_its_client(clusters: Clusters, provider
 
 
 def test_a_node_that_loses_a_line_does_not_let_more_in(clusters: Clusters, provider: OidcProvider) -> None:
-    node = start(clusters, provider, admin_oidc_required_claims="hd=example.com")
+    node = start(clusters, provider, admin_oidc_required_claims="hd=example.com", admin_oidc_scope="openid groups")
     node.stop()
     whole = node.cluster.settings
     block = [name for name in whole if name.startswith("admin.oidc.")]
 
-    for lost in (block, ["admin.oidc.groups.claim.name"], ["admin.oidc.required.claims"]):
+    for lost in (block, ["admin.oidc.groups.claim.name"], ["admin.oidc.required.claims"], ["admin.oidc.scope"]):
         node.cluster.settings = {name: value for name, value in whole.items() if name not in lost}
         done = subprocess.run(node.configure(), capture_output=True, text=True, timeout=GUARD_S, check=False)
         assert done.returncode == 1 and f"the listener ADMIN has no {lost[0]}" in done.stderr
@@ -254,6 +254,22 @@ def test_a_node_that_loses_a_line_does_not_let_more_in(clusters: Clusters, provi
     node.cluster.settings = {name: value for name, value in whole.items() if name not in block}
     node.start(admin_oidc_issuer="none").cluster.wait_ready()
     wait_for(lambda: Api(node).request("GET", "/v1/topics").status == 200, "the console without a login")
+
+
+def test_a_node_with_another_claim_is_reported_and_its_sessions_count_nowhere_else(clusters: Clusters, provider: OidcProvider) -> None:
+    cluster = clusters(nodes=3, **settings(provider.issuer))
+    one, _, three = cluster.nodes.values()
+    three.stop()
+    wait_for_discovery(three.start(admin_oidc_groups_claim_name="group"))
+
+    without_groups = log_in(three, provider, groups=["ops"])
+    client(wait_for_discovery(one), without_groups).get("/v1/topics", 401)
+    wait_for(lambda: "admin.oidc.groups.claim.name differs between nodes" in cluster.run("doctor").stdout, "the finding")
+
+    three.stop()
+    wait_for_discovery(three.start())
+    client(three, without_groups).get("/v1/topics", 401)
+    wait_for(lambda: cluster.run("doctor").returncode == 0, "a healthy cluster")
 
 
 def test_an_outage_ends_no_session_and_stops_no_node(clusters: Clusters, provider: OidcProvider) -> None:
