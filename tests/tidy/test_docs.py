@@ -1,4 +1,4 @@
-"""The README stays short, the indexes list every page, links resolve, and no page holds a date."""
+"""The README and the manual stay short, the indexes list every page, links resolve, and no page holds a date."""
 import pathlib
 import re
 import sys
@@ -21,6 +21,21 @@ each_page = pytest.mark.parametrize("page", pages.all_pages(), ids=lambda page: 
 
 def test_readme_has_at_most_120_lines():
     assert len(README.splitlines()) <= 120
+
+
+def words_by_page():
+    """As `wc -w` counts them."""
+    return {str(page.relative_to(DOCS)): len(page.read_text().split())
+            for page in pages.all_pages() if page.is_relative_to(DOCS)}
+
+
+def test_the_manual_has_at_most_65000_words():
+    assert sum(words_by_page().values()) <= 65_000
+
+
+def test_only_the_lists_of_configs_and_commands_have_over_2500_words():
+    exempt = {"reference/configuration.md", "reference/commands.md"}
+    assert {page: words for page, words in words_by_page().items() if words > 2_500 and page not in exempt} == {}
 
 
 def linked_from(folder, text):
