@@ -427,6 +427,7 @@ enum schema_outcome schema_cache_encode(struct schema_cache *cache, const struct
         return SCHEMA_FAILED;
     }
 
+    verify(found.schema != NULL);
     result->type = found.schema->type;
     result->id = found.id;
     if (input->message.size > 0 && result->type != SCHEMA_PROTOBUF) {
