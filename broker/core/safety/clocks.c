@@ -406,6 +406,7 @@ static const char *meaning_of(const struct quorum *quorum, const struct clock_of
            "time.";
 }
 
+/* A gap begins at the last recorded time, which may be CLOCKS_RECORD_INTERVAL_MS before the downtime. */
 static void note_gaps(struct quorum *quorum, const struct safety_report *report)
 {
     int64_t wall_ms = replicas_wall(quorum->replicas);
@@ -420,7 +421,7 @@ static void note_gaps(struct quorum *quorum, const struct safety_report *report)
         report->arena, report->response,
         arena_printf(
             report->arena,
-            "the cluster was down, or its clocks stepped ahead, for %.*s. Deletion by age catches up "
+            "the cluster was down, or its clocks stepped ahead, for up to %.*s. Deletion by age catches up "
             "once it has run for about as long; newer data expires as usual. To catch up now, if the "
             "clocks are right: cairn config set clock.confirmed.ms=%lld --all-brokers",
             STR_ARG(length), (long long)gaps.items[0].end_ms));

@@ -221,6 +221,6 @@ def test_restored_nodes_compare_their_clocks_with_their_backup(clusters, tmp_pat
         restore_ahead(cluster, monkeypatch)
         for node in cluster.nodes.values():
             cluster.boot(node, MONTH_S)
-        wait_for(lambda: "stepped ahead, for 30 days" in cluster.run("doctor").stderr, "the note")
+        wait_for(lambda: "stepped ahead, for up to 30 days" in cluster.run("doctor").stderr, "the note")
         wait_for_rounds(cluster, tmp_path)
         assert values_of(cluster, "kept") == ["one"]

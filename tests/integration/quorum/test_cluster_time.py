@@ -13,7 +13,7 @@ from support.mirror_tools import stored
 
 DAY_S = 86400
 MONTH_S = 30 * DAY_S
-GAP = "the cluster was down, or its clocks stepped ahead, for "
+GAP = "the cluster was down, or its clocks stepped ahead, for up to "
 QUICK = {"log_retention_check_interval_ms": 50, "offsets_retention_check_interval_ms": 50, "num_io_threads": 3}
 
 
