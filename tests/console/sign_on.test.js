@@ -31,6 +31,9 @@ function newProvider(cluster) {
                 logoutSource: (context, form) => {
                     context.body = `<!doctype html>${form}<button form="op.logoutForm" name="logout" value="yes">Sign out</button>`;
                 },
+                postLogoutSuccessSource: context => {
+                    context.body = "<!doctype html>Signed out at the provider";
+                },
             },
         },
     });
@@ -89,6 +92,18 @@ test("logs in, keeps the route, has the rights of its groups, and logs out at th
     await click(page, "Sign out");
     await signOn(page);
     await page.getByLabel("Account").waitFor();
+});
+
+test("stays at the provider after a logout if the page's node has failed", async page => {
+    await signOn(page);
+    await enter(page, "alice");
+    await seeUser(page, "alice");
+
+    // Behind this proxy all nodes have one address, so the console never moves by itself.
+    await page.evaluate('import("./lib/session.js").then(({ session }) => { session.failedNode = 1; })');
+    await click(page, "Log out");
+    await click(page, "Sign out");
+    await see(page, "Signed out at the provider");
 });
 
 test("still takes a password", async page => {

@@ -125,7 +125,12 @@ export async function logOut() {
     setToken(null);
     await probe();
     if (logoutUrl) {
-        location.assign(logoutUrl);
+        // The provider cannot return to a node that has failed, so it then shows a page of its own.
+        const url = new URL(logoutUrl);
+        if (session.failedNode !== null) {
+            url.searchParams.delete("post_logout_redirect_uri");
+        }
+        location.assign(url);
     }
 }
 
