@@ -48,7 +48,7 @@ test("the backup is current, names what it leaves out, and is not examined witho
 });
 
 test("the overview is not green while a broker does not respond", async (page, cluster) => {
-    await see(page.locator(".notice.good"), "Healthy:");
+    await see(page.locator(".notice.good"), "All replicas in sync:");
     const overview = await cluster.api("GET", "/v1/overview");
     await page.route("**/v1/overview", route => route.fulfill({ json: { ...overview, unreachable: [1] } }));
     await see(page, "No response from broker 1");

@@ -86,6 +86,7 @@ test("without a quorum the pages know nothing, and later they show the whole out
 
     await see(stat(page, "Offline partitions"), "Unknown");
     await see(stat(page, "Brokers up"), /^1$/);
+    assert.doesNotMatch(await page.locator(".notice").filter({ hasText: "Unavailable:" }).innerText(), /\d/);
     await see(page, /The groups are unknown|Some groups may be missing/);
     assert.deepEqual(await flaws(page), []);
     await show(page, "topics");
@@ -94,6 +95,11 @@ test("without a quorum the pages know nothing, and later they show the whole out
         await show(page, path);
         assert.doesNotMatch(await page.getByRole("main").innerText(), /a change may|No consumer groups/i, path);
     }
+
+    await Promise.all([
+        see(page.getByRole("alert"), /there is no active controller/i),
+        fetch(`${cluster.nodes[0].url}/v1/balancer`).then(async response => assert.match(await response.text(), /there is no active controller/)),
+    ]);
 
     await show(page, "failovers");
     await see(page, "In progress");
@@ -105,6 +111,24 @@ test("without a quorum the pages know nothing, and later they show the whole out
         [await cluster.api("GET", "/v1/failovers")].find(({ failovers }) => failovers[0].node === 3 && failovers[0].recoveredMs), "the failover");
     assert.ok(last.waitedAtMostMs >= outageMs - 1000, JSON.stringify(last));
     assert.ok(outage.endMs - outage.beginMs >= outageMs - 1000, JSON.stringify(outage));
+    assert.deepEqual(await flaws(page), []);
+});
+
+test("after a crash of all nodes, the time before their start and the length of the failures are unknown", async (page, cluster) => {
+    await restart(cluster, ...cluster.nodes);
+    await see(page, "All replicas in sync:");
+    await page.locator(".notice.good").getByRole("link", { name: "Doctor" }).waitFor();
+    assert.equal(await page.getByText("Healthy").count(), 0);
+    assert.deepEqual(await flaws(page), []);
+
+    await show(page, "failovers");
+    for (const { id } of cluster.nodes) {
+        const latest = page.locator(".card").filter({ hasText: `Node ${id} failed` }).first();
+        await see(latest, "Duration unknown");
+        assert.doesNotMatch(await latest.innerText(), /took over|\d ms/);
+        await page.locator(".lane").nth(id - 1).getByTitle("Unknown until").first().waitFor();
+        await page.locator(".lane").nth(id - 1).getByTitle("Down since an unknown time").last().waitFor();
+    }
     assert.deepEqual(await flaws(page), []);
 });
 

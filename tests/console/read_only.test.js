@@ -18,7 +18,7 @@ test("without full access it shows health, topics and groups, and says how to ge
     page.on("response", response => response.status() >= 400 && refused.push(response.url()));
     await cluster.cairn(["produce", "orders"], "top secret\n".repeat(30));
     await cluster.cairn(["consume", "orders", "--group", "billing", "--count", 10]);
-    await see(page, "Healthy: 1 of 1 broker up");
+    await see(page, "All replicas in sync: 1 of 1 broker up");
     await see(page, "admin.access=full");
     await see(page, "Created orders");
     const views = { "": "Quorum voters: 2", "topics": "orders", "topics/orders": "30", "groups": "billing", "groups/billing": "joined" };
@@ -51,7 +51,7 @@ test("remembers the theme", async page => {
 test("a controller shows the read-only console, and says when no node responds", async (page, cluster) => {
     await page.goto(cluster.nodes[1].url);
     await see(page, "Read-only console");
-    await see(page, "Healthy: 1 of 1 broker up");
+    await see(page, "All replicas in sync: 1 of 1 broker up");
     await cluster.kill(cluster.nodes[1].process);
     await see(page, "No node responds");
     await see(page, "Quorum voters: 2");

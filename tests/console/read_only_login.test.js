@@ -16,6 +16,6 @@ test("asks for a login, and shows a user only what ACLs allow", async (page, clu
 
 test("shows a super user the status", async page => {
     await logIn(page, "admin");
-    await see(page, "Healthy: 1 of 1 broker up");
+    await see(page, "All replicas in sync: 1 of 1 broker up");
     await see(page, "Read-only console");
 });

@@ -163,6 +163,12 @@ static bool may_change(const struct rest_call *call)
     return !call->only_reads && !json_is_true(json_object_get(call->body, "dryRun"));
 }
 
+/* This node is running, so its broker has waited for a controller. */
+static bool lacks_controller(const struct admin *admin, const struct rest_answer *answer)
+{
+    return answer->broker == admin->runtime->id && raft_known_leader(&admin->quorum->raft) < 0;
+}
+
 void *rest_require(struct rest_call *call, const struct rest_answer *answer)
 {
     const struct rest_link *link = map_get_int(&call->links, answer->broker);
@@ -173,6 +179,10 @@ void *rest_require(struct rest_call *call, const struct rest_answer *answer)
                   "broker %d does not let this node act for a client (%s); add the nodes to super.users, or "
                   "try again if this node has just started",
                   answer->broker, kafka_error_name(link->act_as->error));
+    else if (answer->err == ERR_TIMEOUT && lacks_controller(call->admin, answer))
+        rest_fail(call, 504, "REQUEST_TIMED_OUT",
+                  "there is no active controller: the metadata quorum has no leader%s",
+                  may_change(call) ? "; a change may still take effect" : "");
     else if (answer->err == ERR_TIMEOUT)
         rest_fail(call, 504, "REQUEST_TIMED_OUT", "broker %d did not respond in time%s", answer->broker,
                   may_change(call) ? "; a change may still take effect" : "");

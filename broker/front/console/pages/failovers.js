@@ -17,33 +17,55 @@ function startOf(failover) {
     return failover.lastAliveMs ?? failover.atMs;
 }
 
+/** @param {Api.Failover} failover The cluster may have fenced it long after it failed, as after a restart of all nodes. */
+function isUnseen({ kind, lastAliveMs }) {
+    return kind === "failure" && lastAliveMs === null;
+}
+
 /**
  * A row for each node, in which the times that it was down are marked, and one for the quorum if that was lost.
  * @param {History} history
- * @param {number[]} brokers
+ * @param {Api.Broker[]} brokers
  * @param {number[]} range
  */
 function lanes({ failovers, outages, unreachable }, brokers, [fromMs, nowMs]) {
     const percent = (/** @type {number} */ ms) => `${Math.max(0, 100 * ms / (nowMs - fromMs)).toFixed(2)}%`;
-    const nodes = [...new Set([...brokers, ...failovers.map(failover => failover.node)])].sort((a, b) => a - b);
-    /** @type {(kind: string, what: string, begin: number, end: number) => import("../lib/dom.js").View} */
-    const mark = (kind, what, begin, end) => end >= fromMs && h("i", {
+    const nodes = [...new Set([...brokers.map(broker => broker.id), ...failovers.map(failover => failover.node)])].sort((a, b) => a - b);
+    /** @type {(kind: string, title: string, begin: number, end: number) => import("../lib/dom.js").View} */
+    const bar = (kind, title, begin, end) => end >= fromMs && h("i", {
         class: kind,
-        title: `${what} from ${dateTime(begin)} for ${duration(end - begin)}`,
+        title,
         style: { right: percent(nowMs - end), width: percent(end - Math.max(fromMs, begin)) },
     });
+    /** @type {typeof bar} */
+    const mark = (kind, what, begin, end) => bar(kind, `${what} from ${dateTime(begin)} for ${duration(end - begin)}`, begin, end);
+    /** @type {(begin: number, end: number) => import("../lib/dom.js").View} */
+    const unknown = (begin, end) => bar("unknown", `Unknown until ${dateTime(end)}`, begin, end);
+    // Only a running broker remembers when a node or the quorum stopped responding.
+    const beforeStart = () => unknown(fromMs, Math.min(nowMs, ...brokers.map(broker => broker.startedMs ?? nowMs)));
+    /** @param {Api.Failover} failover */
+    const sinceReturn = ({ node, atMs }) => {
+        const earlier = failovers.filter(other => other.node === node && other.atMs < atMs);
+        return unknown(Math.max(fromMs, ...earlier.map(other => other.returnedMs ?? other.atMs)), atMs);
+    };
     /** @param {Api.Failover} failover */
     const down = failover => {
         // The return of a node that is no broker is not recorded.
         const end = failover.returnedMs ?? (failover.fencedMs === null ? failover.recoveredMs : null) ?? nowMs;
+        if (isUnseen(failover)) {
+            return bar("bad", "Down since an unknown time", failover.atMs, end);
+        }
         return mark(failover.kind === "failure" ? "bad" : "warn", "Down", startOf(failover), end);
     };
     const ongoing = outages.find(outage => outage.endMs === null);
     return h("div.lanes", { role: "img", "aria-label": "When each node was down; the failovers below have the details" },
         nodes.map(node => [h("span", null, `Node ${node}`), h("div.lane", null,
+            beforeStart(),
+            failovers.filter(failover => failover.node === node && isUnseen(failover)).map(sinceReturn),
             failovers.filter(failover => failover.node === node).map(down),
             ongoing && unreachable.includes(node) && mark("bad", "Not responding", ongoing.beginMs, nowMs))]),
         outages.length > 0 && [h("span", null, "Quorum"), h("div.lane", null,
+            beforeStart(),
             outages.map(({ beginMs, endMs }) => mark("bad", "No active controller", beginMs, endMs ?? nowMs)))]);
 }
 
@@ -53,11 +75,11 @@ function lanes({ failovers, outages, unreachable }, brokers, [fromMs, nowMs]) {
  * @param {Api.Overview} overview
  */
 function timeline(past, { history, nowMs, brokers: brokerCount }) {
-    const brokers = watch("GET /v1/brokers").data?.brokers.map(broker => broker.id) ?? [];
+    const brokers = watch("GET /v1/brokers").data?.brokers ?? [];
     const recent = Math.min(nowMs - SHORTEST_WINDOW_MS, history[0]?.atMs ?? nowMs);
     const first = Math.min(recent, ...past.failovers.map(startOf), ...past.outages.map(outage => outage.beginMs));
     const range = [param("all") ? first : recent, nowMs];
-    const actions = [first < recent && filterSwitch("Since the first failover", "all"), status("Up", "good"), status("Shut down", "warn"), status("Failed", "bad")];
+    const actions = [first < recent && filterSwitch("Since the first failover", "all"), status("Up", "good"), status("Shut down", "warn"), status("Failed", "bad"), status("Unknown", "")];
     return h("div.timeline", null, card({ title: "Timeline", actions }, lanes(past, brokers, range), recordsChart(history, brokerCount, range)));
 }
 
@@ -75,14 +97,25 @@ function stepsOf({ node, lastAliveMs, fencedMs, election, takeovers, returnedMs 
 }
 
 /** @param {Api.Failover} failover */
-function outcome({ offline, waitedAtMostMs, recoveredMs, kind }) {
+function outcome(failover) {
+    const { offline, waitedAtMostMs, recoveredMs, kind } = failover;
     if (offline) {
         return badge(`${plural(offline, "partition")} still offline`, "bad");
+    }
+    if (isUnseen(failover)) {
+        return badge("Duration unknown", "warn");
     }
     if (waitedAtMostMs !== null) {
         return badge(`Clients waited at most ${duration(waitedAtMostMs)}`, "accent");
     }
     return recoveredMs === null ? badge("In progress", "warn") : badge(kind === "shutdown" ? "Controlled shutdown" : "Recovered", "accent");
+}
+
+/** @param {Api.Failover} failover Its steps are left out: they may have taken effect later than recorded, or served nobody. */
+function unseenCard(failover) {
+    const { id, node, atMs, returnedMs } = failover;
+    return h("div", { key: id }, card({ title: `Node ${node} failed`, note: `Before ${dateTime(atMs)}`, actions: outcome(failover) },
+        h("div.card-foot", null, muted(`No running broker saw when it failed.${returnedMs === null ? "" : ` It came back at ${dateTime(returnedMs)}.`}`))));
 }
 
 /** @param {Api.Failover} failover */
@@ -115,7 +148,7 @@ function outageCard({ beginMs, endMs }) {
 /** @param {History} past */
 function cards({ failovers, outages }) {
     const all = [
-        ...failovers.map(failover => ({ atMs: failover.atMs, view: failoverCard(failover) })),
+        ...failovers.map(failover => ({ atMs: failover.atMs, view: isUnseen(failover) ? unseenCard(failover) : failoverCard(failover) })),
         ...outages.map(outage => ({ atMs: outage.endMs ?? Infinity, view: outageCard(outage) })),
     ];
     return all.length ? all.sort((a, b) => b.atMs - a.atMs).map(({ view }) => view)

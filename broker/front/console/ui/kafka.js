@@ -89,8 +89,11 @@ export function lagRank({ lagAtLeast, lagAtMost }) {
 
 /** @param {{controller: number | null, brokers: number, brokersUp: number, offline: number, underReplicated: number, underMinIsr?: number, unreachable?: number[]}} cluster */
 export function healthNotice({ controller, brokers, brokersUp, offline, underReplicated, underMinIsr = 0, unreachable = [] }) {
+    if (controller === null) {
+        return notice("bad", h("strong", null, "Unavailable: "), "no active controller. The state of the partitions is unknown.");
+    }
+
     const severe = [
-        controller === null && "no active controller",
         offline > 0 && `${plural(offline, "partition")} offline`,
         underMinIsr > 0 && `${plural(underMinIsr, "partition")} under min ISR`,
     ].filter(Boolean);
@@ -99,7 +102,9 @@ export function healthNotice({ controller, brokers, brokersUp, offline, underRep
         underReplicated > 0 && `${plural(underReplicated, "partition")} under-replicated`,
     ].filter(Boolean);
     if (!severe.length && !mild.length) {
-        return !unreachable.length && notice("good", h("strong", null, "Healthy: "), `${brokersUp} of ${plural(brokers, "broker")} up, all replicas in sync.`);
+        const doctor = session.info?.access === "full" ? link(["doctor"], "Doctor") : h("code", null, "cairn doctor");
+        return !unreachable.length && notice("good", h("strong", null, "All replicas in sync: "),
+            `${brokersUp} of ${plural(brokers, "broker")} up. For logins, disks and other problems, see `, doctor, ".");
     }
     return notice(severe.length ? "bad" : "warn", h("strong", null, severe.length ? "Unavailable: " : "Degraded: "),
         `${[...severe, ...mild].join(", ")}.`);
