@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { flaws } from "./accessibility.js";
 import { click, fill, logIn, show, submit } from "./browser.js";
 import { waitFor } from "./cluster.js";
+import { changesOf, create, hammer } from "./dialogs.js";
 import { consoleTests, plainCluster, row, see } from "./fixture.js";
 
 const anonymousTest = consoleTests(plainCluster({
@@ -31,31 +32,6 @@ function test(name, body, user = "admin") {
         await see(page.getByRole("banner"), `User:${user}`);
         await body(page, cluster);
     });
-}
-
-async function create(cluster, topic, count, ...configs) {
-    await cluster.cairn(["topic", "create", topic, "--partitions", 1, ...configs.flatMap(config => ["--config", config])]);
-    await cluster.cairn(["produce", topic], "record\n".repeat(count));
-}
-
-/** Returns the list to which the changes that the page sends are added. */
-function changesOf(page) {
-    const changes = [];
-    page.on("request", request => request.method() !== "GET" && !/\/preview|"dryRun":true/.test(request.url() + (request.postData() ?? ""))
-        && changes.push(request));
-    return changes;
-}
-
-/** Waits for the preview, presses Enter in every way that is not deliberate, and checks that the dialog is still idle. */
-async function hammer(page) {
-    const ready = page.locator("dialog:has(.preview) [type=submit][aria-disabled=false]");
-    await ready.waitFor();
-    await page.keyboard.press("Enter");
-    await ready.dispatchEvent("click", { detail: 2 });
-    if (await page.locator("dialog input").count()) {
-        await page.locator("dialog input").first().press("Enter");
-    }
-    assert.equal(await ready.count(), 1);
 }
 
 async function setConfig(page, name, value) {
@@ -260,6 +236,14 @@ test("goes back a page when the last ACL of one is deleted", async (page, cluste
     await see(page, "t100");
     assert.equal(new URL(page.url()).hash, "#/acls?q=paged");
 });
+
+test("does not say that a group has no offsets when they are hidden", async (page, cluster) => {
+    await create(cluster, "hidden", 1);
+    await cluster.cairn(["consume", "hidden", "--group", "discreet", "--until-end"]);
+    await cluster.api("POST", "/v1/acls", { acls: [{ ...allow("User:alice", "discreet"), resourceType: "GROUP" }] });
+    await show(page, "groups/discreet");
+    await see(page, "No committed offsets on topics that you may describe");
+}, "alice");
 
 test("a denial names the user and the kind of resource", async (page, cluster) => {
     await create(cluster, "foreign", 1);

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import Provider from "oidc-provider";
 import { flaws } from "./accessibility.js";
-import { click, logIn, show } from "./browser.js";
+import { click, fill, logIn, show, submit } from "./browser.js";
 import { consoleTests, row, see } from "./fixture.js";
 import { CLIENT, seeUser, signOn, signOnCluster, startBehindProxy } from "./sign_on.js";
 
@@ -109,6 +109,16 @@ test("stays at the provider after a logout if the page's node has failed", async
 test("still takes a password", async page => {
     await logIn(page, "admin");
     await see(page.getByRole("banner"), "User:admin");
+});
+
+test("warns of a SCRAM user with the name of a single sign-on user", async page => {
+    await logIn(page, "admin");
+    await see(page.getByRole("banner"), "User:admin");
+    await show(page, "users");
+    await click(page, "Create user");
+    await fill(page, { Name: "oidc:ann", Password: "secret" });
+    await submit(page, "Create");
+    await see(page.getByRole("dialog"), "logs in as the single sign-on user ann");
 });
 
 test("goes from a node's own address to the advertised one first", async (page, cluster) => {

@@ -389,16 +389,20 @@ static void confirm_store(const struct command *command)
         command->response->warning = STR("No objects wait for their deletion after a reboot or a move.");
 }
 
+static bool lowers_factor(const struct topic *topic, int32_t factor)
+{
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        if (meta_origin(&topic->partitions[i]).count > factor)
+            return true;
+    return false;
+}
+
 static bool is_factor_allowed(const struct command *command, const struct topic *topic)
 {
     int32_t factor = command->request->replication_factor;
     int64_t min_isr =
         min_isr_for(min_isr_config(&command->controller->settings, str_of(topic->name)), factor);
     size_t brokers = command->controller->image->brokers.count;
-    bool lowers = false;
-
-    for (int32_t i = 0; i < topic->partition_count; i++)
-        lowers |= meta_origin(&topic->partitions[i]).count > factor;
 
     if (factor < 1 || factor > REPLICAS_MAX)
         refuse(
@@ -409,7 +413,7 @@ static bool is_factor_allowed(const struct command *command, const struct topic 
                arena_printf(command->call->arena,
                             "A replication factor of %d needs as many brokers, and %zu are registered.",
                             factor, brokers));
-    else if (lowers && factor < min_isr)
+    else if (lowers_factor(topic, factor) && factor < min_isr)
         refuse(command, KE_INVALID_REPLICATION_FACTOR,
                arena_printf(
                    command->call->arena,
@@ -459,6 +463,8 @@ static void set_replication(const struct command *command)
         return;
     if (!wanted && has_factor(topic, factor)) {
         default_factor_unmark(controller, command->request->topic);
+        command->response->warning =
+            STR("No replica changes: the topic has this replication factor already.");
         return;
     }
 
@@ -467,6 +473,9 @@ static void set_replication(const struct command *command)
     if (!has_level(command) || !passes_trial(command, inquiry, MOVE_REPLICATION) ||
         !keeps_writable(command, topic, -1, factor))
         return;
+
+    if (factor == 1 && lowers_factor(topic, factor))
+        command->response->warning = STR("With one replica, the loss of a disk loses records.");
 
     log_event(controller->logger, LOG_INFO, "balancer", "changing the replication factor of a topic",
               "topic=%s factor=%d", topic->name, factor);

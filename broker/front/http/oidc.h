@@ -68,4 +68,7 @@ typedef void oidc_done(void *owner, struct oidc_outcome *outcome);
 void oidc_redeem(struct oidc *oidc, const struct oidc_code *code, oidc_done *done, void *owner);
 void oidc_outcome_free(struct oidc_outcome *outcome);
 
+/* admin.oidc.principal.prefix, which may be empty. */
+const char *oidc_principal_prefix(const struct oidc *oidc);
+
 #endif

@@ -148,3 +148,8 @@ enum err oidc_check_config(const struct config *config, struct buf *why)
     arena_free(&arena);
     return err;
 }
+
+const char *oidc_principal_prefix(const struct oidc *oidc)
+{
+    return oidc->settings.prefix;
+}

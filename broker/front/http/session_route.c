@@ -2,6 +2,7 @@
 #include "broker/front/http/access.h"
 #include "broker/front/http/consoles.h"
 #include "broker/front/http/login.h"
+#include "broker/front/http/oidc.h"
 
 #include <jansson.h>
 
@@ -41,8 +42,12 @@ static void describe(struct http_conn *conn, struct str user)
         json_out_text(&out, NULL, "oidc");
     json_out_end(&out);
     json_out_int(&out, "node", admin->runtime->id);
-    if (user.size >= 0)
+    if (user.size >= 0) {
         json_out_bool(&out, "hasController", raft_known_leader(&admin->quorum->raft) >= 0);
+        json_out_bool(&out, "hasAuthorizer", admin->view->acl_rules.on);
+    }
+    if (user.size >= 0 && admin->oidc)
+        json_out_text(&out, "oidcPrefix", oidc_principal_prefix(admin->oidc));
     consoles_put_json(admin->consoles, &out, "consoles");
     session_reply(conn, &out);
 }

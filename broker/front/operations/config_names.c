@@ -76,3 +76,21 @@ const char *config_names_note(int8_t type, const char *name, struct arena *arena
     const char *effect = type == RESOURCE_BROKER ? config_names_static_effect(name) : NULL;
     return effect ? arena_printf(arena, "%s %s", name, effect).data : NULL;
 }
+
+const char *config_names_listener(const char *name, struct arena *arena)
+{
+    if (strncmp(name, LISTENER_PREFIX, strlen(LISTENER_PREFIX)) != 0)
+        return NULL;
+
+    const char *listener = name + strlen(LISTENER_PREFIX);
+    return arena_str(arena, (struct str){listener, (int32_t)strcspn(listener, ".")}).data;
+}
+
+const char *config_names_listener_note(const char *name, const char *listeners, struct arena *arena)
+{
+    const char *listener = config_names_listener(name, arena);
+    if (!listener || listener_is_listed(listeners, listener))
+        return NULL;
+    return arena_printf(arena, "%s has no effect until a broker has a listener named %s", name, listener)
+        .data;
+}

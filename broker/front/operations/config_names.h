@@ -25,4 +25,9 @@ const char *config_names_note(int8_t type, const char *name, struct arena *arena
 /* The same for a broker config that is read only at a start, as the words that follow its name. */
 const char *config_names_static_effect(const char *name);
 
+/* The NAME of listener.name.NAME.CONFIG, or NULL for another config. */
+const char *config_names_listener(const char *name, struct arena *arena);
+/* The note for such a config if its listener is not in `listeners`, a list of NAME or NAME://HOST:PORT. */
+const char *config_names_listener_note(const char *name, const char *listeners, struct arena *arena);
+
 #endif

@@ -20,10 +20,24 @@ static bool begins_with(struct str name, const char *prefix)
     return name.size >= size && str_is_any_case((struct str){name.data, size}, prefix);
 }
 
+/* As in "oidc: bob". The subject of a certificate, which has an equals sign first, may look like that. */
+static bool has_padded_prefix(struct str name)
+{
+    for (int32_t i = 0; i < name.size && name.data[i] != '='; i++)
+        if (name.data[i] == ':')
+            return is_padded((struct str){name.data, i}) ||
+                   is_padded((struct str){name.data + i + 1, name.size - i - 1});
+    return false;
+}
+
 const char *names_check_user(struct str user)
 {
     if (is_padded(user))
         return "the user's name begins or ends with white space";
+    if (has_padded_prefix(user))
+        return "the user's name has white space next to its colon";
+    if (begins_with(user, "Group:"))
+        return "a user's name cannot begin with Group:, and only ACLs apply to groups";
     if (begins_with(user, "User:"))
         return "a user's name does not include the type of its principal, User:";
     return ends_with_star(user) ? "a user's name is not a pattern, and cannot end with *" : NULL;
@@ -40,6 +54,8 @@ static const char *check_principal(struct str principal)
         return "the principal must be User:NAME or Group:NAME, with a capital U or G";
     if (is_padded(name))
         return "the principal's name begins or ends with white space";
+    if (is_user && has_padded_prefix(name))
+        return "the principal's name has white space next to its colon";
     if (ends_with_star(name) && !(is_user && str_is(name, "*")))
         return "the only principal with a wildcard is User:*";
     return NULL;

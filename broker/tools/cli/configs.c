@@ -84,6 +84,50 @@ static bool is_stored(const struct args *args, const struct owner *owner, const 
     return found;
 }
 
+/* The `listeners` of all brokers as one list, or NULL if a broker does not tell. */
+static const char *all_listeners(struct client *client, struct arena *arena)
+{
+    const struct describe_cluster_response *cluster = cluster_brokers(client, false, arena);
+    struct str key = STR("listeners");
+    const char *list = "";
+
+    for (int32_t i = 0; i < cluster->brokers.count; i++) {
+        int32_t id = cluster->brokers.items[i].broker_id;
+        struct describe_configs_request_resource resource = {
+            RESOURCE_BROKER, arena_printf(arena, "%d", id), {&key, 1}};
+        const struct describe_configs_request request = {.resources = {&resource, 1}};
+        void *answer = NULL;
+        if (client_ask(client, id, API_DESCRIBE_CONFIGS, 4, &request, arena, &answer))
+            return NULL;
+
+        const struct describe_configs_response *response = answer;
+        const struct describe_configs_response_result *result = client_first(response->results);
+        if (result->configs.count != 1 || str_empty(result->configs.items->value))
+            return NULL;
+        list = arena_printf(arena, "%s%.*s,", list, STR_ARG(result->configs.items->value)).data;
+    }
+    return list;
+}
+
+static void note_unknown_listeners(struct client *client, const struct config_change *changes, int32_t count,
+                                   struct arena *arena)
+{
+    const char *listeners = NULL;
+    for (int32_t i = 0; i < count; i++) {
+        const char *name = arena_str(arena, changes[i].name).data;
+        if (!config_names_listener(name, arena) || config_names_note(RESOURCE_BROKER, name, arena))
+            continue;
+
+        listeners = listeners ? listeners : all_listeners(client, arena);
+        if (!listeners)
+            return;
+
+        const char *note = config_names_listener_note(name, listeners, arena);
+        if (note)
+            fprintf(stderr, "cairn: %s\n", note);
+    }
+}
+
 enum operands { TO_GET, TO_SET, TO_UNSET };
 
 /* Checks the operands up to an equals sign, which only those to set have. */
@@ -230,6 +274,9 @@ static int change(const struct args *args, bool set)
                                  *owner.name || owner.type != RESOURCE_BROKER ? str_of(owner.name)
                                                                               : STR("all brokers"),
                                  result->error_code, result->error_message);
+    if (set && !status && owner.type == RESOURCE_BROKER)
+        note_unknown_listeners(client, changes, count, &arena);
+
     struct table table = table_of(args, "name value");
     for (int32_t i = 0; i < count && !status; i++)
         put_change(&table, owner.type, &changes[i]);

@@ -31,6 +31,11 @@ static bool read_topic_options(const struct args *args, struct arena *arena,
         struct create_topics_request_config *config = &topic->configs.items[topic->configs.count++];
         config->name = (struct str){setting, (int32_t)(equals - setting)};
         config->value = str_of(equals + 1);
+        for (const struct create_topics_request_config *other = topic->configs.items; other < config; other++)
+            if (str_eq(other->name, config->name)) {
+                fprintf(stderr, "cairn: %.*s is given more than once\n", STR_ARG(config->name));
+                return false;
+            }
     }
     return true;
 }

@@ -130,6 +130,13 @@ static int change(const struct args *args, struct str password)
         if (!(changed & 1 << other) && !existing->error_code && users_may_have(existing, other))
             fprintf(stderr, "cairn: warning: the former password still logs in with %s\n", sasl_names[other]);
 
+    struct str account = user;
+    if (!status && password.size >= 0 && str_take_prefix(&account, "oidc:"))
+        fprintf(stderr,
+                "cairn: warning: with the default admin.oidc.principal.prefix, this password logs in as the "
+                "single sign-on user %.*s\n",
+                STR_ARG(account));
+
     table_print_if_json(&table);
     arena_free(&arena);
     client_close(client);

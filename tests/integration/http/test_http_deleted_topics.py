@@ -84,7 +84,7 @@ def test_an_id_deletes_only_a_deleted_topic_permanently(api):
 
     api.delete(f"{PERMANENTLY}&id={old}", status=204)
     assert api.error("DELETE", f"{PERMANENTLY}&id={old}") == (404, "UNKNOWN_TOPIC_ID")
-    for query in "permanent=true&id=", "permanent=true&id=" + "A" * 22, "permanent=true&id=x", f"id={old}", "permanent=yes", "permanently=true":
+    for query in "permanent=true&id=", "permanent=true&id=" + "A" * 22, "permanent=true&id=x", "id=", "id=" + "A" * 22, "permanent=yes", "permanently=true":
         assert api.error("DELETE", "/v1/topics/t?" + query) == (400, "INVALID_REQUEST"), query
     assert (values(api, "t"), deleted_ids(api)) == (["in use"], [])
 

@@ -1,7 +1,8 @@
 // The dialogs that remove a broker, put it in maintenance, change a replication factor, and pause the balancer.
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { openDialog } from "../ui/dialog.js";
+import { plural } from "../lib/format.js";
+import { openDialog, unchanged, warning } from "../ui/dialog.js";
 import { checkbox, field, input } from "../ui/form.js";
 import { withCode } from "../ui/widgets.js";
 
@@ -14,8 +15,8 @@ const MAINTENANCE_MINUTES_MAX = 7 * 24 * 60;
  * @param {Api.BalancerChange} response
  * @returns {string | import("../ui/dialog.js").Report}
  */
-function outcome(summary, { warning }) {
-    return warning ? { tone: "warn", summary, detail: h("p", null, withCode(warning)) } : summary;
+function outcome(summary, response) {
+    return response.warning ? { tone: "warn", summary, detail: h("p", null, withCode(response.warning)) } : summary;
 }
 
 /** @param {number} id */
@@ -80,8 +81,27 @@ export function endHold(id) {
     });
 }
 
+/**
+ * Returns null if no replica is deleted. The risks are those of a reassignment to as few replicas.
+ * @param {Api.Topic} topic
+ * @param {number} factor
+ */
+async function loweringWarning({ name, partitions }, factor) {
+    const shrinking = partitions.filter(row => row.replicas.length > factor);
+    if (!shrinking.length) {
+        return null;
+    }
+
+    const [{ partition, replicas }] = shrinking;
+    const kept = [...replicas].sort((a, b) => Number(b.inSync) - Number(a.inSync)).slice(0, factor).map(replica => replica.broker);
+    const plan = await call("POST /v1/reassignments", { body: { partitions: [{ topic: name, partition, replicas: kept }], dryRun: true } });
+    const deleted = shrinking.reduce((count, row) => count + row.replicas.length - factor, 0);
+    return warning([`this deletes ${plural(deleted, "replica")} of ${plural(shrinking.length, "partition")}.`, ...plan.partitions[0].warnings].join(" "));
+}
+
 /** @param {Api.Topic} topic */
 export function setReplication({ name, replicationFactor }) {
+    let isLowered = false;
     openDialog({
         title: `Change the replication factor of ${name}`,
         action: "Change",
@@ -89,10 +109,18 @@ export function setReplication({ name, replicationFactor }) {
             h("p", null, "Replicas are added or deleted a few at a time. The Balancer page shows the progress."),
             field("Replication factor", input("factor", { type: "number", required: true, min: 1, value: String(replicationFactor) })),
         ],
+        warn: async values => {
+            const found = await loweringWarning(await call("GET /v1/topics/{topic}", { params: { topic: name } }), Number(values.factor));
+            isLowered = Boolean(found);
+            return found;
+        },
         submit: async values => {
             const body = { replicationFactor: Number(values.factor) };
-            return outcome(`Changing the replication factor of ${name} to ${body.replicationFactor}`,
-                await call("PUT /v1/topics/{topic}/replication-factor", { params: { topic: name }, body }));
+            const response = await call("PUT /v1/topics/{topic}/replication-factor", { params: { topic: name }, body });
+
+            // The controller warns only of a lower factor, which has been confirmed, and of the same one.
+            return response.warning && !isLowered ? unchanged("the topic has this replication factor already")
+                : `Changing the replication factor of ${name} to ${body.replicationFactor}`;
         },
     });
 }

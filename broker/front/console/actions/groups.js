@@ -4,7 +4,7 @@ import { h } from "../lib/dom.js";
 import { plural, sum, whole } from "../lib/format.js";
 import { navigate } from "../lib/router.js";
 import { loadOnce } from "../lib/watch.js";
-import { openDialog } from "../ui/dialog.js";
+import { openDialog, unchanged } from "../ui/dialog.js";
 import { field, fieldRow, input, optionalNumber, select } from "../ui/form.js";
 import { table } from "../ui/table.js";
 import { notice } from "../ui/widgets.js";
@@ -83,6 +83,10 @@ export function resetOffsets({ id, members, partitions }) {
         },
         submit: async () => {
             const result = await send({ to: "offset", offsets });
+            if (result.partitions.every(row => row.newOffset === row.oldOffset)) {
+                return unchanged("the group has these offsets already");
+            }
+
             const summary = `Reset the offsets of ${plural(offsets.length, "partition")}`;
             const moved = result.partitions.filter((row, index) => row.newOffset !== offsets[index].offset).length;
             const detail = h("p", null, `In ${plural(moved, "partition")}, the previewed offset is no longer in the log. The nearest one was set.`);

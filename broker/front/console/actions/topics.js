@@ -29,6 +29,16 @@ export function chosenPartitions(values) {
     return values.partitions?.trim() ? parseIds(values.partitions) : undefined;
 }
 
+/** @param {string} text */
+function parseConfigs(text) {
+    const pairs = parsePairs(text);
+    const repeated = pairs.find(([name], index) => pairs.findIndex(([other]) => other === name) < index);
+    if (repeated) {
+        throw new Error(`${repeated[0]} is given more than once.`);
+    }
+    return Object.fromEntries(pairs);
+}
+
 export function createTopic() {
     openDialog({
         title: "Create topic",
@@ -46,7 +56,7 @@ export function createTopic() {
                     name: values.name.trim(),
                     partitions: optionalNumber(values.partitions),
                     replicationFactor: optionalNumber(values.replicationFactor),
-                    configs: Object.fromEntries(parsePairs(values.configs)),
+                    configs: parseConfigs(values.configs),
                 },
             });
             navigate(["topics", name]);
@@ -65,7 +75,7 @@ export function deleteTopic(described) {
         confirmName: topic,
         body: () => [h("p", null, "The topic and all of its records are deleted."), undeleteNote(described), recentClientsNote(topic)],
         submit: async () => {
-            await call("DELETE /v1/topics/{topic}", { params: { topic } });
+            await call("DELETE /v1/topics/{topic}", { params: { topic, id: described.id } });
             navigate(["topics"]);
             return `Deleted topic ${topic}`;
         },
@@ -88,8 +98,8 @@ export function addPartitions({ name, partitionCount }) {
     });
 }
 
-/** @param {string} topic */
-export function deleteRecords(topic) {
+/** @param {Api.Topic} described */
+export function deleteRecords({ name: topic, id }) {
     openDialog({
         title: `Delete records of ${topic}?`,
         action: "Delete records",
@@ -102,6 +112,10 @@ export function deleteRecords(topic) {
         submit: async values => {
             const body = { offset: optionalNumber(values.offset) ?? -1, partitions: chosenPartitions(values) };
             const before = await call("GET /v1/topics/{topic}", { params: { topic } });
+            if (before.id !== id) {
+                throw new Error(`Nothing was deleted: topic ${topic} has been deleted and created again.`);
+            }
+
             const { partitions } = await call("POST /v1/topics/{topic}/delete-records", { params: { topic }, body });
             requireAll(partitions);
 

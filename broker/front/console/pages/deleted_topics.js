@@ -3,6 +3,7 @@ import { deletePermanently, undeleteTopic } from "../actions/deleted_topics.js";
 import { h } from "../lib/dom.js";
 import { UNKNOWN, dateTime, duration, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
+import { noneVisible } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { badge, button, empty, loaded, muted, notice, pageHead } from "../ui/widgets.js";
 
@@ -25,7 +26,7 @@ function deletedTable(topics) {
         stacked: true,
         rows: topics.filter(topic => matchesFilter(topic.name, topic.id)).reverse(),
         key: topic => topic.id,
-        none: noMatch() ?? empty("No deleted topics"),
+        none: noMatch() ?? empty(noneVisible("No deleted topics")),
         columns: [
             { title: "Name", kind: "name", cell: nameCell },
             { title: "Partitions", kind: "number", cell: topic => whole(topic.partitions) },

@@ -6,7 +6,7 @@ import { UNKNOWN, plural, recentTime, seconds, sentence, sum, whole } from "../l
 import { href, param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
 import { configsCard } from "../ui/configs.js";
-import { groupState, lagCell, lagRank, lagText, rebalanceList, topicLink } from "../ui/kafka.js";
+import { groupState, lagCell, lagRank, lagText, noneVisible, rebalanceList, topicLink } from "../ui/kafka.js";
 import { pagedTable } from "../ui/table.js";
 import { button, card, empty, loaded, meter, muted, notice, pageHead, stats, tabs } from "../ui/widgets.js";
 
@@ -89,7 +89,7 @@ function offsetTable({ type, partitions, members }) {
         label: "Offsets",
         rows: sorted(partitions),
         key: row => `${row.topic} ${row.partition}`,
-        none: empty("No committed offsets"),
+        none: empty(noneVisible("No committed offsets", "on topics")),
         columns: [
             { title: "Partition", kind: "text", sort: "partition", oneWay: true, cell: row => [topicLink(row.topic), `-${row.partition}`] },
             { title: "Consumer", kind: "text wide", cell: row => row.members.map(id => clients.get(id) ?? id).join(", ") || muted("Unassigned") },

@@ -4,7 +4,7 @@ import { h } from "../lib/dom.js";
 import { plural, sentence, whole } from "../lib/format.js";
 import { param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
-import { cairnCommand, groupLink, groupState, lagCell, topicLink, unknownGroups, unreachableNotice } from "../ui/kafka.js";
+import { cairnCommand, groupLink, groupState, lagCell, noneVisible, topicLink, unknownGroups, unreachableNotice } from "../ui/kafka.js";
 import { PAGE_SIZE, filterBox, noMatch, pageOffset, pager, table, toolbar } from "../ui/table.js";
 import { addButton, empty, loaded, muted, notice, pageHead } from "../ui/widgets.js";
 
@@ -52,6 +52,6 @@ export function groupsPage() {
         h("section.card", null,
             toolbar(filterBox("Filter groups"), h("div.actions", null, list.data?.complete && muted(plural(list.data.total, "group")))),
             loaded(list, data => groupTable(data, noMatch() ?? (!data.total
-                && empty("No consumer groups", "Start a consumer in a group:", cairnCommand("consume", "TOPIC", "--group", "my-group"))), true))),
+                && empty(noneVisible("No consumer groups"), "Start a consumer in a group:", cairnCommand("consume", "TOPIC", "--group", "my-group"))), true))),
     ];
 }

@@ -7,6 +7,7 @@ import { watch } from "../lib/watch.js";
 import { TYPE_NAMES } from "../schemas/text.js";
 import { isNoRegistry } from "../schemas/topic.js";
 import { optionalNumber } from "../ui/form.js";
+import { noneVisible } from "../ui/kafka.js";
 import { PAGE_SIZE, filterBox, noMatch, pageOffset, pager, table, toolbar } from "../ui/table.js";
 import { addButton, badge, button, empty, loaded, muted, pageHead } from "../ui/widgets.js";
 
@@ -23,7 +24,7 @@ function scope() {
 }
 
 function noSubjects() {
-    return noMatch() ?? empty("No subjects", !scope() && "Serializers register their schemas at the registry's URL. Or register one with the button above.");
+    return noMatch() ?? empty(noneVisible("No subjects"), !scope() && "Serializers register their schemas at the registry's URL. Or register one with the button above.");
 }
 
 export function schemasPage() {

@@ -2,7 +2,7 @@
 import { h } from "../lib/dom.js";
 import { UNKNOWN, bytes, dateTime, duration, plural, seconds, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { cairnCommand } from "../ui/kafka.js";
+import { cairnCommand, noneVisible } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { badge, card, copyButton, empty, facts, link, loaded, notice, pageHead, status } from "../ui/widgets.js";
 
@@ -47,7 +47,7 @@ function tableList(tables) {
         label: "Tables",
         rows: tables.filter(table => matchesFilter(table.name, table.id)),
         key: table => table.id,
-        none: noMatch() ?? empty("No tables", "A table is a copy of a topic that DuckDB, Spark and others query with SQL.",
+        none: noMatch() ?? empty(noneVisible("No tables", "of topics"), "A table is a copy of a topic that DuckDB, Spark and others query with SQL.",
             cairnCommand("config", "set", "--topic", "TOPIC", "iceberg.enable=true")),
         columns: [
             { title: "Table", kind: "name", cell: table => link(["tables", table.name], table.name) },

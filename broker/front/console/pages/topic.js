@@ -11,7 +11,7 @@ import { watch } from "../lib/watch.js";
 import { messageBrowser, searchAgain } from "../messages/browser.js";
 import { subjectLinks } from "../schemas/topic.js";
 import { configsCard } from "../ui/configs.js";
-import { cairnCommand, replicaBadge, replicaLegend, topicHealth } from "../ui/kafka.js";
+import { cairnCommand, noneVisible, replicaBadge, replicaLegend, topicHealth } from "../ui/kafka.js";
 import { PAGE_SIZE, pageOffset, pagedTable, pager, table, toolbar } from "../ui/table.js";
 import { addButton, badge, button, empty, errorNotice, loaded, muted, notice, pageHead, status, tabs } from "../ui/widgets.js";
 import { groupTable } from "./groups.js";
@@ -34,7 +34,7 @@ function partitionsCard(topic) {
             button("Replication factor", () => setReplication(topic), "small"),
             button("Elect leaders", () => electLeaders(topic.name), "small"),
             button("Reassign", () => reassign(topic.name, partitions), "small"),
-            !topic.internal && button("Delete records", () => deleteRecords(topic.name), "small danger"))),
+            !topic.internal && button("Delete records", () => deleteRecords(topic), "small danger"))),
         table({
             label: "Partitions",
             rows: partitions,
@@ -55,7 +55,7 @@ function partitionsCard(topic) {
 function consumersCard(topic) {
     return h("section.card", { key: "consumers" },
         loaded(watch("GET /v1/consumer-groups", { topic, offset: pageOffset(), limit: PAGE_SIZE }), list => groupTable(list,
-            !list.total && empty("No group consumes this topic", "Start a consumer in a group:", cairnCommand("consume", topic, "--group", "my-group")))));
+            !list.total && empty(`${noneVisible("No group")} consumes this topic`, "Start a consumer in a group:", cairnCommand("consume", topic, "--group", "my-group")))));
 }
 
 /** @param {string} topic */

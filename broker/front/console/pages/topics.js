@@ -4,7 +4,7 @@ import { h } from "../lib/dom.js";
 import { bytes, plural, whole } from "../lib/format.js";
 import { href, param } from "../lib/router.js";
 import { watch } from "../lib/watch.js";
-import { cairnCommand, topicHealth, topicLink } from "../ui/kafka.js";
+import { cairnCommand, noneVisible, topicHealth, topicLink } from "../ui/kafka.js";
 import { PAGE_SIZE, filterBox, filterSwitch, noMatch, pageOffset, pager, table, toolbar } from "../ui/table.js";
 import { addButton, badge, empty, loaded, muted, pageHead } from "../ui/widgets.js";
 import { deletedTopicsPage } from "./deleted_topics.js";
@@ -34,7 +34,7 @@ export function topicsPage() {
                     label: "Topics",
                     rows: topics,
                     key: topic => topic.name,
-                    none: noMatch() ?? (!total && empty("No topics", "Create one with the button above, or from a shell:", cairnCommand("topic", "create", "orders"))),
+                    none: noMatch() ?? (!total && empty(noneVisible("No topics"), "Create one with the button above, or from a shell:", cairnCommand("topic", "create", "orders"))),
                     columns: [
                         { title: "Name", kind: "name", sort: "name", cell: topic => [topicLink(topic.name), " ", topic.internal && badge("Internal")] },
                         { title: "Replicas", sort: "health", oneWay: true, cell: topicHealth },

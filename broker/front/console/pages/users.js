@@ -3,6 +3,7 @@ import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { whole } from "../lib/format.js";
 import { href } from "../lib/router.js";
+import { session } from "../lib/session.js";
 import { watch } from "../lib/watch.js";
 import { openDialog, warning } from "../ui/dialog.js";
 import { checkbox, exactName, field, input, select } from "../ui/form.js";
@@ -49,6 +50,10 @@ function createUser() {
         title: "Create user",
         action: "Create",
         body: () => [field("Name", input("name", { required: true })), passwordFields([])],
+        warn: async ({ name }) => {
+            const prefix = session.info?.oidcPrefix;
+            return prefix && name.startsWith(prefix) && warning(`this password logs in as the single sign-on user ${name.slice(prefix.length)}.`);
+        },
         submit: async values => {
             const { users } = await call("GET /v1/users");
             if (users.some(other => other.name === values.name)) {

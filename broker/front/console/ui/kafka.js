@@ -115,6 +115,15 @@ export function unreachableNotice(brokers) {
     return brokers && brokers.length > 0 && notice("warn", `No response from broker ${brokers.join(", ")}. The figures may be incomplete.`);
 }
 
+/**
+ * The title of an empty list, which an authorizer may have emptied.
+ * @param {string} title
+ * @param {string} [hidden] What it hides, if that is not what is listed: "on topics".
+ */
+export function noneVisible(title, hidden) {
+    return session.info?.hasAuthorizer ? [title, hidden, "that you may describe"].filter(Boolean).join(" ") : title;
+}
+
 export function unknownGroups() {
     return empty("The groups are unknown", "A broker that coordinates groups is down or does not respond.");
 }

@@ -16,14 +16,39 @@ static struct str or_null(struct str text)
     return str_empty(text) ? STR_NULL : text;
 }
 
+/* The listeners that the brokers advertise, and all of this node's. */
+static const char *listener_names(struct rest_call *call)
+{
+    const struct cluster_view *view = call->admin->view;
+    const struct image_broker *broker;
+    struct buf names = {0};
+
+    for (int i = 0; i < view->listeners.count; i++)
+        if (!view->listeners.list[i].removed)
+            buf_printf(&names, "%s,", view->listeners.list[i].name);
+    for (size_t at = 0; map_next(&view->image->brokers, &at, &broker);)
+        for (int32_t i = 0; i < broker->info.endpoint_count; i++)
+            buf_printf(&names, "%.*s,", STR_ARG(broker->info.endpoints[i].listener));
+
+    struct str list = arena_str(&call->arena, (struct str){(char *)names.data, (int32_t)names.size});
+    buf_free(&names);
+    return list.data;
+}
+
 static const char *first_note(struct rest_call *call, const config_changes *changes)
 {
+    const char *listeners = changes->resource_type == RESOURCE_BROKER ? listener_names(call) : NULL;
     const char *note = NULL;
-    for (int32_t i = 0; i < changes->configs.count && !note; i++)
-        if (changes->configs.items[i].value.size >= 0)
-            note =
-                config_names_note(changes->resource_type,
-                                  arena_str(&call->arena, changes->configs.items[i].name).data, &call->arena);
+
+    for (int32_t i = 0; i < changes->configs.count && !note; i++) {
+        if (changes->configs.items[i].value.size < 0)
+            continue;
+
+        const char *name = arena_str(&call->arena, changes->configs.items[i].name).data;
+        note = config_names_note(changes->resource_type, name, &call->arena);
+        if (!note && listeners)
+            note = config_names_listener_note(name, listeners, &call->arena);
+    }
     return note;
 }
 

@@ -244,7 +244,8 @@ static void choose_committed(struct rest_call *call, struct reset_call *reset,
         rest_fail(call, 404, "GROUP_ID_NOT_FOUND", "there is no group %.*s; to create it, name a topic",
                   STR_ARG(group->id));
     else if (!reset->plan.partitions.count)
-        rest_fail(call, 409, "NO_OFFSET_FOR_PARTITION", "the group has no committed offsets; name a topic");
+        rest_fail(call, 409, "NO_OFFSET_FOR_PARTITION",
+                  "the group has no committed offsets on topics that you may describe; name a topic");
 }
 
 static bool has_share_configs(const struct image *image, struct str group)

@@ -61,13 +61,45 @@ void rest_create_topic(struct rest_call *call)
     rest_then(call, reply_created);
 }
 
+static void refuse_other_id(struct rest_call *call)
+{
+    rest_fail(
+        call, 404, "UNKNOWN_TOPIC_ID",
+        "nothing was deleted: topic %.*s does not have this id; it may have been deleted, or created again",
+        STR_ARG(call->params[0]));
+}
+
 static void reply_deleted(struct rest_call *call)
 {
     const struct delete_topics_response *response = rest_require(call, call->state);
-    if (response && rest_has_results(call, response->responses.count, 1) &&
-        !rest_fails_with(call, response->responses.items->error_code,
-                         response->responses.items->error_message))
+    if (!response || !rest_has_results(call, response->responses.count, 1))
+        return;
+
+    const struct delete_topics_response_response *result = response->responses.items;
+    if (result->error_code == KE_UNKNOWN_TOPIC_ID)
+        refuse_other_id(call);
+    else if (!rest_fails_with(call, result->error_code, result->error_message))
         rest_reply(call, 204);
+}
+
+/* This node checks that the id belongs to the name, and the controller that its topic still exists. */
+static void delete_by_id(struct rest_call *call, struct str text)
+{
+    struct delete_topics_request_topic wanted = {.name = STR_NULL};
+    struct delete_topics_request request = {.topics = {&wanted, 1}, .timeout_ms = REST_CHANGE_MS};
+    if (!uuid_parse(text, &wanted.topic_id) || uuid_is_zero(wanted.topic_id))
+        rest_fail(call, 400, "INVALID_REQUEST", "id must be a topic id, as /v1/topics/{topic} shows it");
+    if (call->ended)
+        return;
+
+    const struct topic *topic = image_topic(call->admin->view->image, call->params[0]);
+    if (!topic || !uuid_eq(topic->id, wanted.topic_id)) {
+        refuse_other_id(call);
+        return;
+    }
+
+    call->state = rest_ask(call, REST_ANY_BROKER, API_DELETE_TOPICS, 6, &request);
+    rest_then(call, reply_deleted);
 }
 
 /* ACLs come first, so that an attempt without the right is audited as any other. */
@@ -91,13 +123,16 @@ void rest_delete_topic(struct rest_call *call)
     struct delete_topics_request request = {.topic_names = {call->params, 1}, .timeout_ms = REST_CHANGE_MS};
     rest_allow_parameters(call, "permanent,id");
     bool is_permanent = rest_query_bool(call, "permanent", false);
-    if (!is_permanent && rest_query(call, "id").size >= 0)
-        rest_fail(call, 400, "INVALID_REQUEST", "id chooses a deleted topic, and needs permanent=true");
+    struct str id = rest_query(call, "id");
     if (refuses_internal(call, "topic"))
         return;
 
     if (is_permanent) {
         rest_delete_permanently(call);
+        return;
+    }
+    if (id.size >= 0) {
+        delete_by_id(call, id);
         return;
     }
 
