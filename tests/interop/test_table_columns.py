@@ -181,8 +181,8 @@ def write_bad_text(topic):
 
 def write_clashing_names(topic):
     topic.write_avro(record(id="int", ID="int", inner=record("Inner", a="int", A="int")), {"id": 1, "ID": 2, "inner": {"a": 3, "A": 4}},
-                     {"id": 1, "ID_2": 2, "inner": {"a": 3, "A_2": 4}})
-    topic.write_avro(record(Id="int"), {"Id": 5}, {"Id_3": 5})
+                     {"Id": 1, "ID_2": 2, "inner": {"a": 3, "A_2": 4}})
+    topic.write_avro(record(Id="int"), {"Id": 5}, {"Id": 5})  # A change of case alone renames the column.
 
     reserved = ["_offset", "_KEY", "_kafka_partition", "_partition", "_file", "_pos", "_spec_id", "_deleted", "_row_id"]
     topic.write_avro(record(**dict.fromkeys(reserved, "int")), dict.fromkeys(reserved, 6), {name + "_2": 6 for name in reserved})

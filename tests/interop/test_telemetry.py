@@ -1,14 +1,18 @@
 """Kafka's own clients tell of themselves (KIP-714) as soon as somebody subscribes to it."""
 from support.cluster import wait_for
 from support.metrics import read, total
+from support.schemas import call
 from transcript import TOOLS
 
 RECORDS = 50
 
 
 def test_java_clients_tell_what_they_do(jvm, cluster):
-    cluster.create("t")
     cluster.cairn("kafka-client-metrics", "--alter", "--name", "all", "--metrics", "*", "--interval", 500)
+    cluster.create("t")
+    # A client that finds no subscription asks again in five minutes. A broker that has the topic has the subscription.
+    wait_for(lambda: all(call(node, "metadata", 0, topics=[])["topics"] for node in cluster.nodes.values()), "the topic on each broker")
+
     where = "--bootstrap-server", cluster.bootstrap, "--topic", "t"
     consumer = jvm.start(TOOLS["kafka-console-consumer"], *where, "--from-beginning", "--command-property", "client.id=reader", text=None)
     producer = jvm.start(TOOLS["kafka-console-producer"], *where, "--command-property", "client.id=writer", text=None)

@@ -209,6 +209,8 @@ public class Conformance {
                 continue; // Cairn's own record in __consumer_offsets, which Kafka skips.
             if (words[0].equals("table_state"))
                 continue; // The state of an Iceberg table, which Kafka does not have.
+            if (words[0].equals("connection_filter"))
+                continue; // A part of Cairn's own requests about connections.
             Class<?> message = classOf(words[0]);
             int min = Integer.parseInt(words[1]), max = Integer.parseInt(words[2]);
             int lowest = message.getField("LOWEST_SUPPORTED_VERSION").getShort(null), highest = message.getField("HIGHEST_SUPPORTED_VERSION").getShort(null);
