@@ -2,7 +2,7 @@
 import { h } from "../lib/dom.js";
 import { plural, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { cairnCommand, eventList, groupLink, groupState, healthNotice, lagCell, lagRank, unknownGroups, unreachableNotice } from "../ui/kafka.js";
+import { cairnCommand, eventList, groupLink, groupState, healthNotice, lagCell, lagRank, noneVisible, unknownGroups, unreachableNotice } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { trafficCharts } from "../ui/traffic.js";
 import { card, empty, link, loaded, meter, notice, pageHead, stats } from "../ui/widgets.js";
@@ -32,7 +32,8 @@ function laggingGroups() {
             rows: groups,
             key: group => group.id,
             none: !groups.length && (complete
-                ? empty("No consumer groups", "Start a consumer in a group:", cairnCommand("consume", "TOPIC", "--group", "my-group")) : unknownGroups()),
+                ? empty(noneVisible("No consumer groups"),
+                    "Start a consumer in a group:", cairnCommand("consume", "TOPIC", "--group", "my-group")) : unknownGroups()),
             columns: [
                 { title: "Group", kind: "name", cell: group => groupLink(group.id) },
                 { title: "State", cell: group => groupState(group.state) },
