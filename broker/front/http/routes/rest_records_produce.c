@@ -164,7 +164,7 @@ static void read_records(struct rest_call *call, const struct topic *topic, stru
     const struct doc *body = rest_read_doc(call, arena), *list = doc_get(body, "records");
     if (body && !list)
         add_record(call, topic, body, arena);
-    if (!list)
+    if (!body || !list)
         return;
 
     if (body->count > 1)
