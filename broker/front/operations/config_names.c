@@ -17,6 +17,12 @@ bool config_names_at(int8_t type, size_t i, const struct topic_option **owned, c
     return *option;
 }
 
+/* Some static configs can be set for the listeners that are added later. */
+static bool can_be_set(const struct option *option)
+{
+    return option->scope != OPTION_STATIC || dynamic_needs_mark(str_of(option->name));
+}
+
 static const struct option *find_option(int8_t type, const char *name, struct guess *guess)
 {
     const struct topic_option *owned = NULL;
@@ -24,7 +30,7 @@ static const struct option *find_option(int8_t type, const char *name, struct gu
     for (size_t i = 0; config_names_at(type, i, &owned, &option); i++) {
         if (strcmp(option->name, name) == 0)
             return option;
-        if (guess && option->scope != OPTION_STATIC) /* A static one could not be set. */
+        if (guess && can_be_set(option))
             guess_try_option(guess, name, option);
     }
     return type == RESOURCE_BROKER ? broker_option(str_of(name)) : NULL; /* One listener's. */
