@@ -1,4 +1,6 @@
 """`cairn dev --racks`, and the drills `kill-rack` and `pause-rack`."""
+# A test names the imported fixture `host` as its parameter.
+# ruff: noqa: F811
 import json
 import os
 import pathlib

@@ -186,7 +186,7 @@ def test_a_repair_is_announced_stalls_and_is_paused(clusters):
     wait_for(lambda: 1 not in cluster.partition("t")["isr"], "the ISR to shrink")
     for findings, notes in doctors(cluster):
         assert "starts to replace the offline replicas of broker 1 in 1" in notes
-        assert any(finding["cure"].endswith("cairn broker remove 1") for finding in findings)
+        assert any(finding["cure"].endswith("add a broker, as the others are too few to take its replicas") for finding in findings)
         assert not any("balancer" in finding["finding"] for finding in findings)
 
     configure(api, {THRESHOLD: 0})

@@ -19,7 +19,7 @@ def elected_without_a_segment(clusters, **settings):
         path.unlink()
 
     cluster.start()
-    wait_for(lambda: "are offline" in cluster.run("doctor").stdout, "the finding")
+    wait_for(lambda: "1 partition is offline" in cluster.run("doctor").stdout, "the finding")
     cluster.accept_loss("t")
     return cluster, disk
 
