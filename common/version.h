@@ -6,7 +6,7 @@
 
 #include <stddef.h> /* ISO C wants a declaration in a header that is compiled alone. */
 
-#define CAIRN_VERSION "1.2.0"
+#define CAIRN_VERSION "1.3.0"
 #define KAFKA_RELEASE "4.4.0" /* Whose behavior Cairn follows. */
 #define CAIRN_DATA_FORMAT 1   /* The version of the files in log.dirs that this release reads and writes. */
 
