@@ -8,7 +8,8 @@ cd "$(dirname "$0")/.."
 export XDG_STATE_HOME="$PWD/build/released/state"
 
 upgrade_from() {
-    SLICE=1 OTHER=$1 /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short -k upgrade \
+    SLICE=1 OTHER=$1 /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short -k "upgrade or an_older_controller" \
+        tests/integration/security/test_group_acls.py \
         tests/integration/security/test_identity.py tests/integration/security/test_scram_fallback.py tests/integration/deploy/test_upgrade.py
 }
 

@@ -286,6 +286,9 @@ def test_below_the_level_a_login_with_groups_fails_and_a_session_ends(clusters, 
 
 @pytest.mark.skipif(not OTHER, reason="OTHER does not name the binary of an older release")
 def test_an_older_controller_lifts_no_deny_of_a_connection_from_before_the_rollback(clusters, provider):
+    if not subprocess.run([OTHER, "version"], capture_output=True, text=True, check=False).stdout.startswith("cairn 1.2."):
+        pytest.skip("OTHER is not release 1.2.0")
+
     cluster = start_with_groups(clusters(start=False, **PATIENT), provider)
     cluster.cairn("acl", "add", "alice", "create", "--topic", "*")
     add_acls(cluster)
