@@ -37,11 +37,12 @@ static void put_id(struct json_out *out, const char *key, struct uuid id)
 }
 
 /* An empty or zero id is an error: taken as no id, it could mean a topic that is in use. */
-static struct uuid read_id(struct rest_call *call, struct str text)
+struct uuid rest_read_topic_id(struct rest_call *call, struct str text)
 {
     struct uuid id = {0};
     if (text.size >= 0 && (!uuid_parse(text, &id) || uuid_is_zero(id)))
-        rest_fail(call, 400, "INVALID_REQUEST", "id must be a topic id, as /v1/deleted-topics shows it");
+        rest_fail(call, 400, "INVALID_REQUEST",
+                  "id must be a topic id, as /v1/topics or /v1/deleted-topics shows it");
     return id;
 }
 
@@ -130,7 +131,7 @@ static void undelete(struct rest_call *call)
     rest_allow_parameters(call, "");
     rest_allow_members(call, call->body, "id,newName,replace,configs");
 
-    request.topic_id = read_id(call, rest_member_str(call, call->body, "id", false));
+    request.topic_id = rest_read_topic_id(call, rest_member_str(call, call->body, "id", false));
     request.new_name = rest_member_str(call, call->body, "newName", false);
     request.replace = rest_member_bool(call, call->body, "replace", false);
     read_configs(call, &request);
@@ -151,7 +152,8 @@ void rest_delete_permanently(struct rest_call *call)
 {
     struct alter_deleted_topic_request request = {.action = DELETED_TOPIC_DELETE_PERMANENTLY,
                                                   .name = call->params[0],
-                                                  .topic_id = read_id(call, rest_query(call, "id")),
+                                                  .topic_id =
+                                                      rest_read_topic_id(call, rest_query(call, "id")),
                                                   .new_name = STR_NULL};
 
     ask(call, API_ALTER_DELETED_TOPIC, &request, reply_deleted);

@@ -4,6 +4,9 @@
 
 #include "broker/front/http/rest.h"
 
+/* Returns zero for a null `text`, and fails the call for one that is no id. */
+struct uuid rest_read_topic_id(struct rest_call *call, struct str text);
+
 /* Goes on with DELETE /v1/topics/{topic}?permanent=true. */
 rest_step rest_delete_permanently;
 

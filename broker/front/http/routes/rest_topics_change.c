@@ -85,10 +85,9 @@ static void reply_deleted(struct rest_call *call)
 /* This node checks that the id belongs to the name, and the controller that its topic still exists. */
 static void delete_by_id(struct rest_call *call, struct str text)
 {
-    struct delete_topics_request_topic wanted = {.name = STR_NULL};
+    struct delete_topics_request_topic wanted = {.name = STR_NULL,
+                                                 .topic_id = rest_read_topic_id(call, text)};
     struct delete_topics_request request = {.topics = {&wanted, 1}, .timeout_ms = REST_CHANGE_MS};
-    if (!uuid_parse(text, &wanted.topic_id) || uuid_is_zero(wanted.topic_id))
-        rest_fail(call, 400, "INVALID_REQUEST", "id must be a topic id, as /v1/topics/{topic} shows it");
     if (call->ended)
         return;
 
