@@ -22,7 +22,7 @@ PURE = re.compile(
     LZ4F_\w+ | ZSTD_\w+ | snappy_\w+ | EVP_(Digest|sha\d+) | HMAC | PKCS5_PBKDF2_HMAC | CRYPTO_memcmp |
      (de|in)flate\w* | crc32_iscsi | crc32_gzip_refl | protobuf_c_\w+ | pcre2_\w+ |
     json_(loadb|delete|object\w*|array\w*|string\w*|number_value) |   # broker/base/sasl/jwt*.c: tokens and their signatures
-    json_(loads|pack|dump_callback|integer_value) |   # broker/front/http: bodies and the OpenAPI file
+    json_(loads|pack|dump_callback|integer_value|deep_copy|equal) |   # broker/front/http: bodies, claims and the OpenAPI file
     EVP_DigestSign(Init)? |                           # common/crypto.c: Ed25519, whose signatures use no randomness
     EVP_(CIPHER_CTX_\w+|Cipher\w+|aes_256_gcm) |      # common/crypto.c: with a key and a nonce that the caller gives
     MD5_(Init|Update|Final) |                         # common/md5.c
