@@ -2,8 +2,9 @@
 
 Six nodes of `cairn dev` in three racks, under the load of `cairn drill`. An election of a controller
 lengthens a gap, so the faults that hit the active controller are compared apart from the others, by medians.
+The faults take turns, so that a machine whose speed drifts slows them alike.
 
-    TIMES=12   how often each fault is injected
+    TIMES=4   how often each rack is killed, with as many faults of each other kind
 """
 import json
 import os
@@ -16,7 +17,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from support.cluster import CAIRN  # noqa: E402
 
-TIMES = os.environ.get("TIMES") or "12"
+TIMES = int(os.environ.get("TIMES") or 4)
+FAULTS = ["kill-leader", "kill-controller", "kill-rack"]
 RATIO_MAX = 2
 
 
@@ -27,7 +29,7 @@ def drill():
 
         try:
             cairn("dev", "--detach", "--nodes", "6", "--racks", "3", "--port", "0")
-            return json.loads(cairn("drill", "kill-leader", "kill-controller", "kill-rack", "--times", TIMES, "-o", "json"))
+            return json.loads(cairn("drill", *FAULTS * TIMES, "--times", "3", "-o", "json"))
         finally:
             cairn("dev", "--stop")
 
