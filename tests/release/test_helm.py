@@ -206,7 +206,8 @@ def test_an_existing_cluster_gets_the_balancer_only_when_asked_for(plane, namesp
 
 
 def test_plain_cluster_starts_rolls_grows_and_replaces_a_volume(namespace, machine):
-    values = {"external": {"enabled": True, "type": "NodePort"}, "config": {"num.partitions": 6, "log.retention.bytes": 10 ** 12}}
+    # The load balancers of other tests get random node ports, but none below 30086.
+    values = {"external": {"enabled": True, "type": "NodePort", "nodePort": 30010}, "config": {"num.partitions": 6, "log.retention.bytes": 10 ** 12}}
     first, *rest = namespace.install(values)
     alone = machine.start(first)
     wait_for(lambda: alone.probe("startup"), "the first pod to be live without a quorum")

@@ -67,7 +67,7 @@ def schedule_a_record(cluster):
 
 @pytest.fixture(scope="module")
 def busy_cluster(tmp_path_factory):
-    """Has a topic, a consumer group, a dead letter, a waiting record, a table, a schema, a mirror, a remote store, TLS and an audit log, so that their metrics exist."""
+    """Has a topic, a consumer group, a dead letter, a waiting record, a table, a schema, a mirror, a remote store, racks, a quota, TLS and an audit log, so that their metrics exist."""
     certs = tmp_path_factory.mktemp("certs")
     subprocess.run([CAIRN, "certs", "dev", "--dir", certs], check=True, capture_output=True)
     cluster = RegistryCluster(
@@ -77,8 +77,10 @@ def busy_cluster(tmp_path_factory):
     source = Cluster(nodes=1)
     try:
         for node in cluster.nodes.values():
-            node.start(listeners=f"PLAINTEXT://{node.address},CONTROLLER://{node.host}:9093,SSL://{node.host}:9094")
+            node.start(listeners=f"PLAINTEXT://{node.address},CONTROLLER://{node.host}:9093,SSL://{node.host}:9094",
+                       broker_rack=f"rack-{node.id}")
         cluster.wait_ready()
+        cluster.cairn("kafka-configs", "--alter", "--entity-type", "users", "--entity-default", "--add-config", "producer_byte_rate=1000000000")
         cluster.create("t", partitions=3, iceberg_enable="true")
         cluster.cairn("produce", "t", text="x\n" * 100)
         cluster.cairn("consume", "t", "--group", "g", "--count", 10)

@@ -40,7 +40,7 @@ SHELLS = {
     "zsh-fpath": (ZSH_COMMAND, "cairn completion zsh >~/_cairn; fpath=(~ $fpath); autoload -Uz compinit; compinit -u"),
 }
 CASES = {
-    "cairn co": {"completion", "config", "consume"},
+    "cairn co": {"completion", "config", "connection", "consume"},
     "cairn topic de": {"delete", "describe"},
     "cairn drill w": {"watch"},
     "cairn topic create --p": {"--partitions"},

@@ -84,7 +84,7 @@ def test_it_can_load_a_library(binary, tmp_path):
 def test_a_cxx_exception_unwinds_with_the_replacement_for_dl_find_object(tmp_path):
     """Snappy throws only when memory runs out, so a program of its own stands in for it."""
     (tmp_path / "throw.cc").write_text("int main() { try { throw 7; } catch (int n) { return n - 7; } return 1; }\n")
-    run("gcc", "-c", ROOT / "broker/shell/static_glibc.c", cwd=tmp_path)
+    run("gcc", "-std=gnu2x", "-I", ROOT, "-c", ROOT / "broker/shell/static_glibc.c", cwd=tmp_path)
     run("g++", "throw.cc", "static_glibc.o", "-static-libstdc++", "-static-libgcc", "-Wl,--wrap=_dl_find_object",
         cwd=tmp_path)
     assert "_dl_find_object" not in run("objdump", "-T", tmp_path / "a.out")
