@@ -46,8 +46,10 @@ int cli_topic_create(const struct args *args)
     struct create_topics_request *request = wire_new(&arena, create_topics_request);
     struct create_topics_request_topic common = {0};
     const char *name;
-    if (!read_topic_options(args, &arena, &common))
+    if (!read_topic_options(args, &arena, &common)) {
+        arena_free(&arena);
         return 2;
+    }
 
     wire_array(&arena, &request->topics, create_topics_request_topic, args->argc);
     request->topics.count = 0;
