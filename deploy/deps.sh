@@ -7,7 +7,7 @@ build='build-essential libevent-dev libprotobuf-c-dev protobuf-c-compiler protob
     libexpat1-dev libkrb5-dev'
 tests='libcriterion-dev librdkafka-dev kcat openssl python3-pytest-xdist python3-kafka python3-confluent-kafka python3-yaml
     python3-cryptography python3-jsonschema python3-requests
-    wamerican strace systemd krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit'
+    curl git wamerican strace systemd krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit'
 gates='clang clang-format clang-tidy docker-compose valgrind'
 engine='docker.io docker-compose iptables'
 debian='debootstrap'

@@ -17,8 +17,10 @@ trap finish EXIT
 trap 'exit 130' INT TERM
 
 # Mounts and processes belong to namespaces that end with the command, whatever happens in it.
+# The root is a mount point, as on a real machine, so that tests can make mount namespaces of their own.
 inside() {
     unshare --mount --pid --fork --kill-child /bin/sh -c '
+        mount --bind "$0" "$0" &&
         mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" && mount -t tmpfs tmpfs "$0/dev/shm" &&
         exec chroot "$0" /usr/bin/env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"' "$root" "$@" &
     inside=$!

@@ -48,6 +48,8 @@ def why_unavailable(file_system):
     """Returns None if this machine can give a node such a disk."""
     if not shutil.which("mkfs." + file_system):
         return "mkfs.%s is not in PATH; as root, `deploy/deps.sh drill` installs it" % file_system
+    if subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode:
+        return "cannot make a mount namespace, which needs root and a root directory that is a mount point"
 
     with tempfile.TemporaryDirectory(prefix="cairn-disk-") as directory:
         try:
