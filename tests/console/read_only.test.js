@@ -32,6 +32,18 @@ test("without full access it shows health, topics and groups, and says how to ge
     assert.deepEqual(refused, []);
 });
 
+test("a lag that leaves out a partition is shown as a lower bound", async page => {
+    const partitions = [{ topic: "t", partition: 0, offset: 3, end: 10, lag: 7 }, { topic: "t", partition: 1, offset: 3, end: -1, lag: -1 }];
+    const group = { id: "partial", state: "Empty", type: "classic", coordinator: 1, members: 0, lag: 7, rebalances: [], partitionCount: 2, partitions };
+    await page.route("**/v1/groups", route => route.fulfill({ json: { groupCount: 1, groups: [group] } }));
+    await page.reload();
+
+    for (const [path, text] of Object.entries({ "": "records or more", "groups": "at least 7", "groups/partial": "at least 7" })) {
+        await show(page, path);
+        await see(page.getByRole("main"), text);
+    }
+});
+
 test("follows a link of the form #topic%20NAME", async (page, cluster) => {
     await cluster.cairn(["topic", "create", "linked"]);
     await page.goto("about:blank");

@@ -2,13 +2,25 @@
 import { h } from "../lib/dom.js";
 import { plural, sentence, whole } from "../lib/format.js";
 import { watch } from "../lib/watch.js";
-import { groupLink, groupState, isMetadataStale, rebalanceList, topicLink, unknownGroups } from "../ui/kafka.js";
+import { groupLink, groupState, isMetadataStale, lagText, rebalanceList, topicLink, unknownGroups } from "../ui/kafka.js";
 import { filterBox, matchesFilter, noMatch, pagedTable, toolbar } from "../ui/table.js";
 import { card, empty, loaded, muted, pageHead, stats } from "../ui/widgets.js";
 
 /** @param {number} value Negative if it is unknown. */
 function known(value) {
     return whole(value < 0 ? null : value);
+}
+
+/** @typedef {Api.Routes["GET /v1/groups"]["response"]["groups"][number]} Group */
+
+/** @param {Group} group Its lag leaves out the partitions whose lag is unknown, and only its first ones are listed. */
+export function hasWholeLag(group) {
+    return group.partitions.length === group.partitionCount && group.partitions.every(partition => partition.lag >= 0);
+}
+
+/** @param {Group} group */
+function lagOf(group) {
+    return lagText({ lagAtLeast: group.lag, lagAtMost: hasWholeLag(group) ? group.lag : null });
 }
 
 export function readOnlyGroupsPage() {
@@ -28,17 +40,17 @@ export function readOnlyGroupsPage() {
                     { title: "Group", kind: "name", cell: group => groupLink(group.id) },
                     { title: "State", cell: group => groupState(group.state ?? "Unknown") },
                     { title: "Members", kind: "number wide", cell: group => known(group.members) },
-                    { title: "Lag", kind: "number", cell: group => whole(group.lag) },
+                    { title: "Lag", kind: "number", cell: lagOf },
                 ],
             }))),
     ];
 }
 
-/** @param {Api.Routes["GET /v1/groups"]["response"]["groups"][number]} group */
+/** @param {Group} group */
 function groupDetail(group) {
     return [
         stats(
-            { label: "Lag", value: whole(group.lag), note: "records" },
+            { label: "Lag", value: lagOf(group), note: "records" },
             { label: "Members", value: known(group.members) },
             { label: "Protocol", value: sentence(group.type ?? "unknown") },
             { label: "Coordinator", value: `Broker ${group.coordinator}` }),

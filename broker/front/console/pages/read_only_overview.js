@@ -6,6 +6,7 @@ import { chart } from "../ui/chart.js";
 import { eventList, healthNotice, isMetadataStale } from "../ui/kafka.js";
 import { table } from "../ui/table.js";
 import { badge, card, loaded, notice, pageHead, stats, status } from "../ui/widgets.js";
+import { hasWholeLag } from "./read_only_groups.js";
 
 /** @import { Maybe } from "../lib/format.js" */
 /** @typedef {Api.Routes["GET /v1/cluster"]["response"]} Cluster */
@@ -103,7 +104,8 @@ function overview(cluster) {
     const brokersUp = brokers.filter(broker => broker.alive).length;
     const controller = cluster.controller < 0 ? null : cluster.controller;
     const known = (/** @type {Maybe} */ count, format = whole) => controller === null ? "Unknown" : format(count);
-    const groups = watch("GET /v1/groups").data?.groups;
+    const { groups, groupCount } = watch("GET /v1/groups").data ?? {};
+    const isLagPartial = groups && (offline > 0 || groups.length !== groupCount || !groups.every(hasWholeLag));
     return [
         healthNotice({ controller, brokers: brokers.length, brokersUp, offline, underReplicated }),
         stats(
@@ -112,7 +114,7 @@ function overview(cluster) {
             { label: "Topics", value: whole(cluster.topicCount), note: plural(cluster.partitions, "partition") },
             { label: "Under-replicated", value: known(underReplicated), tone: underReplicated > 0 && "warn" },
             { label: "Offline partitions", value: known(offline), tone: offline > 0 && "bad" },
-            { label: "Consumer lag", value: known(groups && sum(groups, group => group.lag), compact), note: "records" }),
+            { label: "Consumer lag", value: known(groups && sum(groups, group => group.lag), compact), note: isLagPartial ? "records or more" : "records" }),
         h("p", null, h("strong", null, `Node ${self.id} `), h("span.muted", null,
             `Version ${self.version} · up ${duration(cluster.nowMs - self.startedMs)} · ${bytes(self.memory)} of memory · ${plural(self.connections, "connection")}`)),
         nodeCharts(cluster),
