@@ -98,11 +98,11 @@ def read(cluster, isolation, count):
 
 
 def disk_usage(node):
-    """Of the whole log directory, with the metadata log and the internal topics."""
+    """Of the whole log directory, with the metadata log and the internal topics. The journal has a limit of its own."""
     total = 0
     for path in pathlib.Path(node.disks[0]).rglob("*"):
         with contextlib.suppress(FileNotFoundError):
-            total += path.stat().st_size
+            total += 0 if path.name == "journal" else path.stat().st_size
     return total
 
 
