@@ -12,6 +12,7 @@
 #include "broker/core/cluster/limits.h"
 #include "broker/core/cluster/removed_users.h"
 #include "broker/core/cluster/stored_configs.h"
+#include "broker/core/cluster/token_claims.h"
 #include "broker/core/quorum/snapshot_assigned.h"
 #include "broker/core/replica/strays.h"
 #include "broker/core/replica/whole_image.h"
@@ -221,6 +222,7 @@ static void apply_paused(struct node *node, const struct meta_record *record)
     if (node->runtime.published || only_controls(node)) {
         stored_configs_on_record(&node->view, record);
         removed_users_on_record(&node->view, &node->server, record);
+        token_claims_on_record(&node->view, &node->server, record);
     }
     if (only_controls(node) && record->type == META_CONFIG && record->config.type == RESOURCE_BROKER)
         limits_apply(&node->view, &node->server);
@@ -276,6 +278,7 @@ void node_adopt(struct node *node, struct image *image)
     if (node->runtime.published || only_controls(node)) {
         stored_configs_log_all(&node->view);
         removed_users_on_snapshot(&node->view, &node->server, old);
+        token_claims_end_connections(&node->view, &node->server);
     }
     if (only_controls(node))
         limits_apply(&node->view, &node->server);

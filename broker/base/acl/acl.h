@@ -93,6 +93,7 @@ struct acls {
     lengths[ACL_RESOURCES];
     struct map principals; /* See principals.h. */
     int64_t count;
+    int64_t user_denies, group_denies; /* The bindings that deny, by their principal's type. */
 };
 
 void acls_copy(struct acls *to,

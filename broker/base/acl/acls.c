@@ -67,6 +67,19 @@ bool acls_has(const struct acls *acls, const struct acl *acl)
     return set && acl_set_has(set, acl);
 }
 
+static void count_binding(struct acls *acls, const struct acl *acl, int change)
+{
+    struct str principal = acl->principal;
+    acls->count += change;
+    if (acl->permission != ACL_DENY)
+        return;
+
+    if (acl_principal_is_group(principal))
+        acls->group_denies += change;
+    else if (str_take_prefix(&principal, "User:") && !str_is(principal, "*"))
+        acls->user_denies += change;
+}
+
 void acls_add(struct acls *acls, const struct acl *acl)
 {
     struct map *table = table_of(acls, acl);
@@ -78,7 +91,7 @@ void acls_add(struct acls *acls, const struct acl *acl)
     }
     acl_set_add(own_set(table, set), acl);
     acl_principals_count(&acls->principals, acl, 1);
-    acls->count++;
+    count_binding(acls, acl, 1);
 }
 
 void acls_remove(struct acls *acls, const struct acl *acl)
@@ -88,7 +101,7 @@ void acls_remove(struct acls *acls, const struct acl *acl)
     verify(set != NULL);
     set = own_set(table, set);
     acl_principals_count(&acls->principals, acl, -1);
-    acls->count--;
+    count_binding(acls, acl, -1);
     if (set->list.count > 1) {
         acl_set_remove(set, acl);
         return;
@@ -100,7 +113,8 @@ void acls_remove(struct acls *acls, const struct acl *acl)
 
 void acls_copy(struct acls *to, const struct acls *from)
 {
-    *to = (struct acls){.count = from->count};
+    *to = (struct acls){
+        .count = from->count, .user_denies = from->user_denies, .group_denies = from->group_denies};
     acl_principals_copy(&to->principals, &from->principals);
     for (size_t r = 0; r < ACL_RESOURCES; r++) {
         for (size_t p = 0; p < ACL_PATTERNS; p++) {

@@ -68,6 +68,16 @@ static struct client_auth_gap describe_gap(struct str item, int32_t requiring_id
     return (struct client_auth_gap){{item.data, size}, {slash + 1, item.size - size - 1}, requiring_id};
 }
 
+bool client_auth_next(const char **at, struct client_auth_gap *item, struct str *value)
+{
+    struct str name;
+    if (!next_listener(at, &name, value))
+        return false;
+
+    *item = describe_gap(name, -1);
+    return true;
+}
+
 /* Nodes may differ in whether they have single sign-on, but not in how they read its claims. */
 static bool is_about_claims(struct str item)
 {

@@ -58,4 +58,7 @@ struct client_auth_gap client_auth_find_gap(const struct image *image, const str
 int32_t client_auth_find_only_lacking(const struct image *image, const struct rule_nodes *nodes);
 bool client_auth_is_refused(const struct image *image, int32_t id);
 
+/* The item at `*at` of a report, as its listener, its config and its value. false: there is no more. */
+bool client_auth_next(const char **at, struct client_auth_gap *item, struct str *value);
+
 #endif

@@ -80,6 +80,8 @@ bool access_uses_truststore(const struct admin *admin, enum http_listener http, 
 bool access_put_certificate_user(const struct http_conn *conn, struct buf *user);
 
 struct login_source access_source(const struct admin *admin, int index, enum sasl_mechanism mechanism);
+/* Does this node refuse it by cluster/token_claims.h? `is_lasting`: it is to become a session token. */
+bool access_claims_differ(const struct admin *admin, const struct session *session, bool is_lasting);
 /* Is the session current, and would its listener still admit this client? */
 bool access_admits_session(const struct http_conn *conn, const struct session *session);
 

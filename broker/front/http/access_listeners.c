@@ -1,5 +1,6 @@
 /* access_listeners.c - whose credentials are logins to the HTTP API, and with which certificate; see
  * access.h. */
+#include "broker/core/cluster/token_claims.h"
 #include "broker/front/http/access.h"
 
 #include "broker/base/metadata/dynamic_configs.h"
@@ -243,12 +244,27 @@ static bool has_credential_at(const struct admin *admin, const struct session *s
     return session_stamp(&fresh, admin, index) && secret_eq(fresh.stamp, session->stamp, sizeof fresh.stamp);
 }
 
+bool access_claims_differ(const struct admin *admin, const struct session *session, bool is_lasting)
+{
+    if (session->kind == SESSION_OIDC)
+        return token_claims_single_sign_on_problem(admin->view) != NULL;
+
+    /* Each listener counts, because their claims also decide which of them takes a token. */
+    for (int i = 0; session->kind == SESSION_OAUTH && i < admin->view->listeners.count; i++)
+        if (access_listener(admin, i, SASL_OAUTHBEARER) &&
+            token_claims_problem(admin->view, i, session_user(session), is_lasting))
+            return true;
+    return false;
+}
+
 bool access_admits_session(const struct http_conn *conn, const struct session *session)
 {
     const struct admin *admin = conn->http->owner;
     const struct login_source *source = &session->source;
 
     if (!session_is_current(session, admin) || source->mechanism >= SASL_MECHANISMS)
+        return false;
+    if (access_claims_differ(admin, session, false))
         return false;
     if (session->kind == SESSION_OIDC) /* It belongs to no listener. */
         return true;

@@ -17,10 +17,8 @@ static void on_logged_in(struct http_conn *conn, enum login_result result, const
     const struct admin *admin = conn->http->owner;
     struct json_out out = {0};
     struct buf token = {0};
-    if (!session || !session_can_issue(admin)) {
-        login_reject(conn, session ? LOGIN_UNAVAILABLE : result);
+    if (!login_earns_token(conn, result, session))
         return;
-    }
 
     session_put_token(session, admin, &token);
     json_out_object(&out, NULL);

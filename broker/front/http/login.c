@@ -371,7 +371,7 @@ static void on_step(void *owner, const struct sasl_step *step)
         session->expires_ms = step->expires_ms;
     /* A token within the clock skew passes the provider, but gives a session that has ended. */
     if (session_is_current(session, login->admin)) {
-        finish(login, LOGIN_OK);
+        finish(login, access_claims_differ(login->admin, session, false) ? LOGIN_CLAIMS_DIFFER : LOGIN_OK);
         return;
     }
     close_exchange(login);
@@ -494,8 +494,14 @@ static void login_by_session(struct http_conn *conn, struct str token, login_don
     struct session session;
     if (!can_check(admin)) {
         done(conn, LOGIN_UNAVAILABLE, NULL);
-    } else if (session_read_token(&session, admin, token) && access_admits_session(conn, &session)) {
+        return;
+    }
+
+    bool is_valid = session_read_token(&session, admin, token);
+    if (is_valid && access_admits_session(conn, &session)) {
         done(conn, LOGIN_OK, &session);
+    } else if (is_valid && access_claims_differ(admin, &session, false)) {
+        done(conn, LOGIN_CLAIMS_DIFFER, NULL);
     } else {
         report(admin, &(struct audit_login){session_user(&session), conn->peer,
                                             access_listener_name(access_listener_of(conn)), "session",

@@ -23,6 +23,7 @@ enum login_result {
     LOGIN_FAILED,
     LOGIN_LIMITED,
     LOGIN_UNAVAILABLE,
+    LOGIN_CLAIMS_DIFFER, /* See cluster/token_claims.h. */
 };
 
 /* At once or later, unless the client has gone. `session` is borrowed; NULL without LOGIN_OK.
@@ -51,5 +52,7 @@ typedef void login_code_done(struct http_conn *conn, enum login_result result, c
 void login_by_code(struct http_conn *conn, const struct oidc_code *code, login_code_done *done);
 
 void login_reject(struct http_conn *conn, enum login_result result); /* Responds with 401, 429 or 503. */
+/* May this outcome of a login become a session token? If not, the client has been told why. */
+bool login_earns_token(struct http_conn *conn, enum login_result result, const struct session *session);
 
 #endif

@@ -74,6 +74,23 @@ void login_reject(struct http_conn *conn, enum login_result result)
     else if (result == LOGIN_LIMITED)
         access_fail(conn, 429, "TOO_MANY_REQUESTS",
                     "too many logins have failed from this address, or are in progress; try again later");
+    else if (result == LOGIN_CLAIMS_DIFFER)
+        access_fail(conn, 503, "BROKER_NOT_AVAILABLE",
+                    "this node's configs for a token's claims differ from other nodes', so it takes no such "
+                    "login; use another node, where cairn doctor names the config");
     else
         reject_unavailable(conn);
+}
+
+bool login_earns_token(struct http_conn *conn, enum login_result result, const struct session *session)
+{
+    const struct admin *admin = conn->http->owner;
+    if (session && access_claims_differ(admin, session, true))
+        result = LOGIN_CLAIMS_DIFFER;
+    else if (session && !session_can_issue(admin))
+        result = LOGIN_UNAVAILABLE;
+
+    if (result != LOGIN_OK)
+        login_reject(conn, result);
+    return result == LOGIN_OK;
 }

@@ -1,4 +1,5 @@
 /* oidc_route.c - /v1/session/oidc/start and /v1/session/oidc/finish; see access.h and oidc.h. */
+#include "broker/core/cluster/token_claims.h"
 #include "broker/front/http/access.h"
 #include "broker/front/http/login.h"
 #include "broker/front/http/oidc.h"
@@ -107,6 +108,8 @@ void oidc_route_answer(struct http_conn *conn)
         access_fail(conn, 405, "METHOD_NOT_ALLOWED", "this path has the method POST");
     } else if (!admin->oidc) {
         access_fail(conn, 409, "SECURITY_DISABLED", "this node has no single sign-on; see admin.oidc.issuer");
+    } else if (token_claims_single_sign_on_problem(admin->view)) {
+        access_fail(conn, 503, "BROKER_NOT_AVAILABLE", token_claims_single_sign_on_problem(admin->view));
     } else if (oidc_problem(admin->oidc)) {
         reject_unavailable(conn, oidc_problem(admin->oidc));
     } else if (str_is(conn->request.path, OIDC_START_PATH)) {

@@ -74,14 +74,9 @@ void session_put_json(const struct session *session, const struct admin *admin, 
 static void on_logged_in(struct http_conn *conn, enum login_result result, const struct session *session)
 {
     struct json_out out = {0};
-    if (!session) {
-        login_reject(conn, result);
+    if (!login_earns_token(conn, result, session))
         return;
-    }
-    if (!session_can_issue(conn->http->owner)) {
-        login_reject(conn, LOGIN_UNAVAILABLE);
-        return;
-    }
+
     json_out_object(&out, NULL);
     session_put_json(session, conn->http->owner, &out);
     session_reply(conn, &out);

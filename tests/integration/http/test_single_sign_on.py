@@ -266,10 +266,28 @@ def test_a_node_with_another_claim_is_reported_and_its_sessions_count_nowhere_el
     client(wait_for_discovery(one), without_groups).get("/v1/topics", 401)
     wait_for(lambda: "admin.oidc.groups.claim.name differs between nodes" in cluster.run("doctor").stdout, "the finding")
 
+    cluster.cairn("acl", "add", "Group:ops", "all", "--topic", "*", "--deny")
+    wait_for(lambda: client(three, without_groups).request("GET", "/v1/topics").status == 503, "the end of the session")
+    assert "admin.oidc.groups.claim.name differs" in Api(three).post(START, status=503)["error"]["message"]
+    assert log_in(one, provider, groups=["ops"]).status == 200
+
     three.stop()
     wait_for_discovery(three.start())
     client(three, without_groups).get("/v1/topics", 401)
     wait_for(lambda: cluster.run("doctor").returncode == 0, "a healthy cluster")
+
+
+@pytest.mark.parametrize(("config", "value"), [("scope", "openid"), ("principal.prefix", "sso:"), ("sub.claim.name", "name"),
+                                               ("required.claims", "hd=example.com")])
+def test_in_a_rolling_change_of_a_claim_most_nodes_decide(clusters: Clusters, provider: OidcProvider, config: str, value: str) -> None:
+    cluster = clusters(nodes=3, **settings(provider.issuer))
+    cluster.settings["admin.oidc." + config] = value
+
+    for node, expected in zip(cluster.nodes.values(), ([503, 200, 200], [200, 200, 503], [200, 200, 200]), strict=True):
+        node.stop()
+        node.start().cluster.wait_ready()
+        wait_for(lambda expected=expected: [Api(each).request("POST", START).status for each in cluster.nodes.values()] == expected,
+                 f"the statuses {expected}")
 
 
 def test_an_outage_ends_no_session_and_stops_no_node(clusters: Clusters, provider: OidcProvider) -> None:

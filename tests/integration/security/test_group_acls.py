@@ -26,6 +26,7 @@ KEY = Key("first")
 STAFF, BANNED, NONE = ["staff"], ["staff", "guests"], None
 MANY = [str(uuid.UUID(int=number)) for number in range(256)]
 TOPIC_DENIED, TOKEN_NOT_ALLOWED = 29, 64
+SUB_CLAIM = "sasl.oauthbearer.sub.claim.name"
 TABLES = "/iceberg/v1/namespaces/topics/tables"
 NGINX, OTHER = "/usr/sbin/nginx", os.environ.get("OTHER", "")
 
@@ -268,6 +269,58 @@ def test_strimzis_validator_reads_the_claim(clusters, provider):
     add_acls(node.cluster)
     node.cluster.create("t")
     assert [sees(connect(node, groups)) for groups in (STAFF, BANNED, NONE)] == [True, False, False]
+
+
+# ---- a node whose claims differ ----
+
+def is_refused(node, groups):
+    connection = Connection(node, PORT)
+    connection.call("sasl_handshake", 1, mechanism="OAUTHBEARER")
+    return connection.call("sasl_authenticate", 1, auth_bytes=message(token(groups, name="other"))) is None
+
+
+def restart_with(node, config, value):
+    node.cluster.settings[config] = value
+    assert node.stop() == 0
+    start_node(node)
+    node.cluster.wait_ready()
+
+
+@pytest.mark.parametrize(("config", "value", "denied"), [
+    (GROUPS_CLAIM, "gruops", "Group:guests"), (GROUPS_CLAIM, "none", "Group:guests"), (SUB_CLAIM, "name", "alice")])
+def test_a_node_with_another_claim_lifts_no_deny(clusters, provider, config, value, denied):
+    cluster = start_with_groups(clusters(start=False, num_network_threads=4), provider)
+    one, _, three = cluster.nodes.values()
+    cluster.create("t")
+    cluster.cairn("acl", "add", "User:*", "all", "--topic", "*")
+    restart_with(three, config, value)
+
+    earlier = Connection(three, PORT)
+    earlier.call("sasl_handshake", 1, mechanism="OAUTHBEARER")
+    earlier.call("sasl_authenticate", 1, auth_bytes=message(token(BANNED, name="other")))
+    assert sees(earlier)
+    bearer(three, BANNED, name="other").get("/v1/topics/t")
+    assert bearer(three, BANNED, name="other").request("POST", "/v1/session").status == 503
+
+    cluster.cairn("acl", "add", denied, "all", "--topic", "t", "--deny")
+    wait_for(lambda: is_refused(three, BANNED), "the refusal")
+    assert f"{config} differs from other nodes" in three.log()
+    assert earlier.call("metadata", 1, topics=[{"name": "t"}]) is None
+    bearer(three, BANNED, name="other").get("/v1/topics/t", 503)
+    bearer(three, BANNED, sub="ANONYMOUS", name="ANONYMOUS").get("/v1/topics/t")
+    wait_for(lambda: not sees(connect(one, BANNED)), "the DENY")
+
+    restart_with(three, config, {GROUPS_CLAIM: "groups", SUB_CLAIM: "sub"}[config])
+    assert not sees(connect(three, BANNED))
+
+
+def test_a_rolling_change_of_the_claim_leaves_most_nodes_open(clusters, provider):
+    cluster = start_with_groups(clusters(start=False), provider)
+    add_acls(cluster)
+
+    for node, expected in zip(cluster.nodes.values(), ([True, False, False], [False, False, True], [False] * 3), strict=True):
+        restart_with(node, GROUPS_CLAIM, "roles")
+        wait_for(lambda expected=expected: [is_refused(each, STAFF) for each in cluster.nodes.values()] == expected, f"the refusals {expected}")
 
 
 # ---- older releases, and Kafka ----

@@ -8,6 +8,7 @@
 
 #include "broker/base/metadata/levels.h"
 #include "broker/base/sasl/provider.h"
+#include "broker/core/cluster/token_claims.h"
 #include "broker/front/api/security/security_api.h"
 
 enum { STEP_MS_MAX = 30000, USER_SIZE_MAX = 4096 };
@@ -51,14 +52,24 @@ static bool is_too_early_for_groups(const struct request *request, const struct 
     return step->groups.count > 0 && has_acls && !image_carries_groups(view->image);
 }
 
+static const char *claims_problem(const struct request *request, const struct sasl_step *step)
+{
+    const struct conn *conn = request->conn;
+    if (step->outcome != SASL_DONE || conn->sasl->mechanism != SASL_OAUTHBEARER)
+        return NULL;
+
+    return token_claims_conn_problem(security_api_of(request)->view, conn, step->user);
+}
+
 static void on_step(void *owner, const struct sasl_step *step)
 {
     struct sasl *sasl = owner;
     struct request *request = end_wait(sasl);
     struct sasl_result result = {0};
 
-    if (step->outcome == SASL_UNAVAILABLE) {
-        const char *reason = copy_text(request, step->reason);
+    const char *problem = claims_problem(request, step);
+    if (step->outcome == SASL_UNAVAILABLE || problem) {
+        const char *reason = problem ? problem : copy_text(request, step->reason);
         sasl_end_exchange(sasl);
         sasl_close_unchecked(request, reason);
         return;
