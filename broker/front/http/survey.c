@@ -66,8 +66,7 @@ static void ask_ends(struct survey *survey)
         group_sort_partitions(&survey->groups.items[i]);
 
     survey->open++; /* A question that fails at once must not end this step. */
-    if (survey->everywhere)
-        ask_offsets(survey, &survey->starts, OFFSET_EARLIEST);
+    ask_offsets(survey, &survey->starts, OFFSET_EARLIEST);
     ask_offsets(survey, &survey->ends, OFFSET_LATEST);
     survey->open--;
 }

@@ -104,6 +104,18 @@ def test_groups_of_any_name_and_levels_of_detail(clusters):
     assert "not one of" in cluster.cairn("config", "set", "metrics.partition.level=top:many", "--all-brokers", status=1)
 
 
+def test_lag_leaves_out_deleted_records(clusters, tmp_path):
+    cluster = clusters(nodes=1)
+    cluster.create("t")
+    kcat(cluster, "-P", "-t", "t", text="x\n" * 300)
+    cluster.cairn("consume", "t", "--group", "g", "--count", 100)
+    (tmp_path / "offsets.json").write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": 250}]}))
+    cluster.cairn("kafka-delete-records", "--offset-json-file", tmp_path / "offsets.json")
+
+    wait_for(lambda: total(read(cluster), "kafka_consumergroup_lag_sum") == 50, "the lag of the records that are left")
+    assert total(read(cluster), "kafka_consumergroup_current_offset") == 100
+
+
 def test_the_board_asks_for_what_there_is(cluster):
     """And Prometheus, where it is installed, takes the configuration that is handed out."""
     cluster.create("t")
