@@ -36,46 +36,112 @@ static const struct claim single_sign_on_claims[] = {
 };
 
 /* It is empty for the default, stated or not, and null if that node has no such login. */
-static struct str value_on(const struct image *image, int32_t id, const char *listener, const char *config)
+static struct str value_on(const struct image *image, int32_t id, struct str listener, const char *config)
 {
     struct client_auth_gap item;
     struct str value;
 
     for (const char *at = client_auth_reported(image, id); client_auth_next(&at, &item, &value);)
-        if (str_is(item.config, config) && str_is(item.listener, listener))
+        if (str_is(item.config, config) && str_eq(item.listener, listener))
             return str_is(value, "default") ? STR("") : value;
     return STR_NULL;
 }
 
-static size_t count_equal(const struct str *values, size_t count, struct str wanted)
+/* How one listener of one node reads a claim. */
+struct reading {
+    int32_t id;
+    struct str listener, value;
+};
+
+typedef VEC(struct reading) reading_list;
+
+static bool take_same_tokens(const struct image *image, const struct reading *one,
+                             const struct reading *other)
+{
+    static const char *const configs[] = {"sasl.oauthbearer.expected.issuer",
+                                          "sasl.oauthbearer.expected.audience"};
+
+    for (size_t i = 0; i < countof(configs); i++) {
+        struct str value = value_on(image, one->id, one->listener, configs[i]);
+        if (str_empty(value) || !str_eq(value, value_on(image, other->id, other->listener, configs[i])))
+            return false;
+    }
+    return true;
+}
+
+static void add_readings(const struct image *image, int32_t id, const struct claim *claim,
+                         const struct reading *own, reading_list *readings)
+{
+    struct client_auth_gap item;
+    struct str value;
+
+    for (const char *at = client_auth_reported(image, id); client_auth_next(&at, &item, &value);) {
+        if (!str_is(item.config, claim->config))
+            continue;
+
+        struct reading other = {id, item.listener, str_is(value, "default") ? STR("") : value};
+        bool is_namesake = str_eq(other.listener, own->listener);
+        bool has_groups = other.value.size > 0 && (is_namesake || take_same_tokens(image, own, &other));
+        if (claim->role == NAMES_GROUPS ? has_groups : is_namesake)
+            vec_push(readings, other);
+    }
+}
+
+static size_t count_value(const reading_list *readings, struct str value)
 {
     size_t found = 0;
-    for (size_t i = 0; i < count; i++)
-        found += str_eq(values[i], wanted);
+    for (size_t i = 0; i < readings->count; i++)
+        found += str_eq(readings->items[i].value, value);
     return found;
 }
 
-static bool must_yield(const struct cluster_view *view, const char *listener, const struct claim *claim)
+/* A node may have a listener without groups beside one that reads them, if no other node's namesake does. */
+static bool is_bare_by_choice(const reading_list *readings, const struct reading *own)
 {
-    struct str own = value_on(view->image, view->runtime->id, listener, claim->config);
-    if (own.size < 0)
+    bool has_sibling = false, has_namesake = false;
+    for (size_t i = 0; i < readings->count; i++) {
+        has_sibling |= readings->items[i].id == own->id;
+        has_namesake |= str_eq(readings->items[i].listener, own->listener);
+    }
+    return own->value.size == 0 && has_sibling && !has_namesake;
+}
+
+static bool must_yield(const struct image *image, int32_t id, struct str listener, const struct claim *claim)
+{
+    const struct reading own = {id, listener, value_on(image, id, listener, claim->config)};
+    if (own.value.size < 0)
         return false;
 
     struct arena arena = {0};
-    const struct rule_nodes nodes = rule_nodes_of(view->image, &arena);
-    struct str *values = arena_alloc(&arena, (nodes.count + 1) * sizeof *values);
+    const struct rule_nodes nodes = rule_nodes_of(image, &arena);
+    reading_list readings = {0};
     for (size_t i = 0; i < nodes.count; i++)
-        values[i] = value_on(view->image, nodes.items[i].id, listener, claim->config);
+        add_readings(image, nodes.items[i].id, claim, &own, &readings);
 
-    bool default_counts = claim->role != NAMES_GROUPS, yields = false;
-    size_t alike = own.size > 0 || default_counts ? count_equal(values, nodes.count, own) : 0;
-    for (size_t i = 0; i < nodes.count && !yields; i++) {
-        bool counts = values[i].size > 0 || (values[i].size == 0 && default_counts);
-        yields = counts && !str_eq(values[i], own) && count_equal(values, nodes.count, values[i]) >= alike;
+    size_t alike = count_value(&readings, own.value);
+    bool is_outnumbered = false;
+    for (size_t i = 0; i < readings.count && !is_outnumbered; i++) {
+        struct str value = readings.items[i].value;
+        is_outnumbered = !str_eq(value, own.value) && count_value(&readings, value) >= alike;
     }
 
+    bool yields = is_outnumbered && !is_bare_by_choice(&readings, &own);
+    vec_free(&readings);
     arena_free(&arena);
     return yields;
+}
+
+struct str token_claims_find_odd_listener(const struct image *image, int32_t id)
+{
+    const struct claim *groups = &listener_claims[0];
+    struct client_auth_gap item;
+    struct str value;
+
+    for (const char *at = client_auth_reported(image, id); client_auth_next(&at, &item, &value);) {
+        if (str_is(item.config, groups->config) && must_yield(image, id, item.listener, groups))
+            return item.listener;
+    }
+    return STR_NULL;
 }
 
 static bool matters_now(const struct cluster_view *view, enum claim_role role)
@@ -87,10 +153,12 @@ static bool matters_now(const struct cluster_view *view, enum claim_role role)
 
 static const char *listener_problem(const struct cluster_view *view, int listener, bool is_lasting)
 {
+    struct str name = str_of(view->listeners.list[listener].name);
+
     for (size_t i = 0; i < countof(listener_claims); i++) {
         const struct claim *claim = &listener_claims[i];
         bool matters = is_lasting || matters_now(view, claim->role);
-        if (matters && must_yield(view, view->listeners.list[listener].name, claim))
+        if (matters && must_yield(view->image, view->runtime->id, name, claim))
             return claim->problem;
     }
     return NULL;
@@ -126,7 +194,7 @@ const char *token_claims_single_sign_on_problem(const struct cluster_view *view)
 {
     for (size_t i = 0; i < countof(single_sign_on_claims); i++) {
         const struct claim *claim = &single_sign_on_claims[i];
-        if (matters_now(view, claim->role) && must_yield(view, "ADMIN", claim))
+        if (matters_now(view, claim->role) && must_yield(view->image, view->runtime->id, STR("ADMIN"), claim))
             return claim->problem;
     }
     return NULL;

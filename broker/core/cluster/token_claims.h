@@ -5,8 +5,9 @@
  * looks the same, so the rule holds only while the ACLs have such a DENY, and never for a super user. The
  * configs of single sign-on other than the groups claim also decide who gets in, so they always count.
  *
- * The nodes are compared by their reports (metadata/client_auth.h). In a tie both sides refuse. A node
- * without a groups claim yields to any node with one.
+ * The nodes' reports (metadata/client_auth.h) are compared for the listeners of one name. For the groups
+ * claim, all listeners that expect the same issuer and audience count too. In a tie both sides refuse. A
+ * node without a groups claim yields to any node with one.
  *
  * The functions return the reason, as a constant text, or NULL. They only read the view.
  */
@@ -24,6 +25,9 @@ const char *token_claims_problem(const struct cluster_view *view, int listener, 
 const char *token_claims_conn_problem(const struct cluster_view *view, const struct conn *conn,
                                       struct str user);
 const char *token_claims_single_sign_on_problem(const struct cluster_view *view);
+
+/* A listener of that node whose groups claim has to yield, whatever the ACLs are. Null: there is none. */
+struct str token_claims_find_odd_listener(const struct image *image, int32_t id);
 
 /* They close the connections whose login would now be refused, on the control loop, with the others paused.
  */

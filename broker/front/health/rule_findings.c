@@ -10,6 +10,8 @@
 #include "broker/base/metadata/client_auth.h"
 #include "broker/base/metadata/reach.h"
 #include "broker/base/metadata/rules.h"
+#include "broker/base/sasl/groups_claim.h"
+#include "broker/core/cluster/token_claims.h"
 #include "broker/core/controller/policies/topic_limits.h"
 #include "common/minmax.h"
 
@@ -139,12 +141,27 @@ static void report_missing_authorizers(const struct rule_survey *survey)
     }
 }
 
+static void report_groups_claim(const struct rule_survey *survey, int32_t id)
+{
+    struct str listener = token_claims_find_odd_listener(survey->image, id);
+    if (listener.size > 0 && image_broker(survey->image, id))
+        add(survey,
+            TEXT(OAUTH_GROUPS_CLAIM
+                 " differs between listeners that take the same tokens: see listener %.*s on node %d",
+                 STR_ARG(listener), id),
+            STR("While an ACL denies a group, that listener and the node's HTTP listeners refuse tokens."),
+            STR("give " OAUTH_GROUPS_CLAIM
+                " the same value for those listeners, and restart the changed nodes"));
+}
+
 static void report_client_auth(const struct rule_survey *survey, int32_t id)
 {
     struct client_auth_gap gap = client_auth_find_gap(survey->image, &survey->nodes, id,
                                                       client_auth_reported(survey->image, id), false);
-    if (gap.requiring_id < 0)
+    if (gap.requiring_id < 0) {
+        report_groups_claim(survey, id);
         return;
+    }
 
     if (!str_is(gap.config, CLIENT_AUTH_CONFIG))
         add(survey,

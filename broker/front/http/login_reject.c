@@ -77,7 +77,7 @@ void login_reject(struct http_conn *conn, enum login_result result)
     else if (result == LOGIN_CLAIMS_DIFFER)
         access_fail(conn, 503, "BROKER_NOT_AVAILABLE",
                     "this node's configs for a token's claims differ from other nodes', so it takes no such "
-                    "login; use another node, where cairn doctor names the config");
+                    "login; use another node. To find the config, run: cairn doctor");
     else
         reject_unavailable(conn);
 }

@@ -12,7 +12,7 @@ import confluent_kafka
 import pytest
 
 from support import strimzi_tools
-from support.cluster import ADMIN_PORT, GUARD_S, PATIENT, wait_for
+from support.cluster import ADMIN_PORT, CONTROLLER_PORT, GUARD_S, PATIENT, wait_for
 from support.exporting import config_of, run_export, target_of
 from support.http_api import Api
 from support.identity_provider import AUDIENCE, IdentityProvider, Key, claims
@@ -312,6 +312,28 @@ def test_a_node_with_another_claim_lifts_no_deny(clusters, provider, config, val
 
     restart_with(three, config, {GROUPS_CLAIM: "groups", SUB_CLAIM: "sub"}[config])
     assert not sees(connect(three, BANNED))
+    wait_for(lambda: "differs between" not in cluster.run("doctor").stdout, "the end of the finding")
+
+
+@pytest.mark.parametrize(("claim", "keeps_client"), [("gruops", False), ("none", False), ("gruops", True)])
+def test_a_listener_with_another_name_and_claim_lifts_no_deny(clusters, provider, claim, keeps_client):
+    cluster = start_with_groups(clusters(start=False), provider)
+    one, _, three = cluster.nodes.values()
+    add_acls(cluster)
+    cluster.cairn("acl", "add", "alice", "all", "--topic", "*")
+    cluster.create("t")
+
+    cluster.settings.update({**validator_settings("odd", provider.jwks_url), "listener.name.odd." + GROUPS_CLAIM: claim})
+    cluster.settings["listener.security.protocol.map"] += ",ODD:SASL_PLAINTEXT"
+    client = f"CLIENT://{three.host}:{PORT + 1}," if keeps_client else ""
+    assert three.stop() == 0
+    three.start(listeners=f"PLAINTEXT://{three.address},ODD://{three.host}:{PORT},{client}CONTROLLER://{three.host}:{CONTROLLER_PORT}")
+    cluster.wait_ready()
+
+    assert is_refused(three, BANNED)
+    bearer(three, BANNED).get("/v1/topics/t", 503)
+    assert not sees(connect(one, BANNED))
+    wait_for(lambda: "see listener ODD on node 3" in cluster.run("doctor").stdout, "the finding")
 
 
 def test_a_rolling_change_of_the_claim_leaves_most_nodes_open(clusters, provider):
