@@ -319,6 +319,8 @@ static const char *describe_standing(struct restore *restore, const source_list 
     for (const struct restore_source *other = sources->items; other < end; other++) {
         if (other == source || !other->set.metadata)
             continue;
+        if (is_copy_after_time(restore, source, other))
+            return "; began after the time of --at";
         if (replaces(restore, other, source))
             return arena_printf(&restore->arena, "; replaced by %016llx",
                                 (unsigned long long)other->generation)

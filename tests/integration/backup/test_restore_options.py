@@ -1,4 +1,5 @@
 """Drills, the options of a restore, and what it asks, warns of and prints."""
+import datetime
 import json
 import pathlib
 import shutil
@@ -123,6 +124,24 @@ def test_a_restore_asks_whether_a_cluster_on_other_addresses_was_a_test(clusters
     assert restore(other.nodes[1], "--dry-run")["source_generation"] == first["generation"]
     restore(original.nodes[1], "--from", first["source_generation"])
     assert records_of(original.start(), "orders") == ORIGINAL
+
+
+def test_a_generation_from_after_the_time_is_not_called_replaced(clusters, tmp_path):
+    store = tmp_path / "store"
+    cluster = backed_up(clusters, store)
+    lose(cluster)
+    before = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    copy = restore(cluster.nodes[1])["generation"]
+    produce(cluster.start(), "orders", [("k", "later")])
+    wait_for_status(cluster)
+    wait_for_status(cluster)
+    lose(cluster)
+    lose(backed_up(clusters, tmp_path / "unrelated"))
+    shutil.copytree(tmp_path / "unrelated", store, dirs_exist_ok=True)
+
+    listing = refusal(clusters(1, start=False, **backup_settings(store)).nodes[1], "--at", before)
+    line, = (line for line in listing.splitlines() if f"--from {copy}" in line)
+    assert line.endswith("began after the time of --at")
 
 
 def test_a_restore_asks_whether_to_keep_a_plan_that_the_store_has_passed(clusters, tmp_path):
