@@ -6,21 +6,28 @@
 
 #include <stdio.h>
 
+#define OIDC_GROUPS_CLAIM "admin.oidc.groups.claim.name"
+
 const char *client_auth_reported(const struct image *image, int32_t id)
 {
     return image_config(image, RESOURCE_NODE_CONFIGS, str_of(id_as_text(id).text), CLIENT_AUTH_CONFIG);
 }
 
-bool client_auth_reads_groups(const struct image *image)
+const char *client_auth_missing_groups_claim(const struct image *image)
 {
     const struct image_broker *broker;
+    bool reads_groups = false;
 
     for (size_t at = 0; map_next(&image->brokers, &at, &broker);) {
         const char *report = client_auth_reported(image, broker->info.id);
-        if (report && strstr(report, "/" OAUTH_GROUPS_CLAIM "=#"))
-            return true;
+        if (!report)
+            continue;
+
+        if (strstr(report, "/" OIDC_GROUPS_CLAIM "=") && !strstr(report, "/" OIDC_GROUPS_CLAIM "=#"))
+            return OIDC_GROUPS_CLAIM;
+        reads_groups |= strstr(report, "/" OAUTH_GROUPS_CLAIM "=#") != NULL;
     }
-    return false;
+    return reads_groups ? NULL : OAUTH_GROUPS_CLAIM;
 }
 
 static bool next_listener(const char **at, struct str *listener, struct str *value)

@@ -38,8 +38,8 @@
 #define CLIENT_AUTH_UPGRADED "upgraded" /* The set of the nodes that ran before there were reports. */
 
 const char *client_auth_reported(const struct image *image, int32_t id); /* NULL: it has no such configs. */
-bool client_auth_reads_groups(
-    const struct image *image); /* Does a listener of a broker have a groups claim? */
+/* The config to set, if no broker reads groups or one has single sign-on without them. Otherwise NULL. */
+const char *client_auth_missing_groups_claim(const struct image *image);
 
 struct client_auth_gap {
     struct str listener, config; /* They may point into the report. */

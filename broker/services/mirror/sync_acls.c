@@ -78,18 +78,23 @@ static bool takes_write_deny(struct sync_task *task, const struct acl *acl)
     return false;
 }
 
+#define REPLACE_ACLS "replace them at the source with ACLs for its members"
+
 static void review_denied_principal(struct sync_task *task, struct str principal)
 {
     struct str name = principal;
-    bool is_group = acl_principal_is_group(principal);
-    if (str_take_prefix(&name, "User:") || (is_group && client_auth_reads_groups(sync_image(task))))
+    if (str_take_prefix(&name, "User:"))
         return;
 
-    sync_problem(
-        task,
-        "the source's DENY ACLs for %.*s have no effect here; %sreplace them at the source with ACLs "
-        "for its members",
-        STR_ARG(principal), is_group ? "set sasl.oauthbearer.groups.claim.name, or " : "");
+    const char *missing = client_auth_missing_groups_claim(sync_image(task));
+    if (!acl_principal_is_group(principal))
+        sync_problem(task, "the source's DENY ACLs for %.*s have no effect here; " REPLACE_ACLS,
+                     STR_ARG(principal));
+    else if (missing)
+        sync_problem(task,
+                     "the source's DENY ACLs for %.*s have no effect here on logins without groups; set %s, "
+                     "or " REPLACE_ACLS,
+                     STR_ARG(principal), missing);
 }
 
 static void list_acls(struct sync_task *task, const struct describe_acls_response_resource *resource,

@@ -6,6 +6,7 @@ from support.mirror_sync import (ALL, AUTHORIZER, CLUSTER, DENY, DESCRIBE, GROUP
                                  add_partitions, ask_coordinator, commit, committed, mirror, own_configs, problem, remove_acls, rows,
                                  running, status, wait_for_offset, wait_for_rounds, write)
 from support.mock_source import Log, MockSource, batch
+from support.oidc_provider import CLIENT_ID, OidcProvider
 from support.schemas import api_keys, call
 from support.share_dlq import configure, set_level, wait_for_failure
 
@@ -106,6 +107,17 @@ def test_the_deny_of_a_group_follows_each_allow_and_needs_a_claim(clusters):
     mirror(target, source, r"pay\..*")
     wait_for(lambda: {reader, (TOPIC, PREFIXED, "pay.", "Group:guests", ALL, DENY)} <= acls(target), "both ACLs")
     problem(target, "Group:guests have no effect", "set sasl.oauthbearer.groups.claim.name")
+
+
+def test_the_deny_of_a_group_needs_a_claim_for_single_sign_on_too(clusters):
+    with OidcProvider() as provider:
+        source = clusters(1, **SECURED)
+        target = clusters(1, **SECURED, admin_access="full", admin_advertised_url="https://ops.example.com",
+                          admin_oidc_issuer=provider.issuer, admin_oidc_client_id=CLIENT_ID)
+        source.create("t")
+        add_acls(source, (TOPIC, PREFIXED, "t", "Group:guests", ALL, DENY))
+        mirror(target, source, "t")
+        problem(target, "Group:guests have no effect", "set admin.oidc.groups.claim.name")
 
 
 def test_a_read_only_topic_stays_so_and_one_that_is_stopped_for_the_move_does_not(clusters):
