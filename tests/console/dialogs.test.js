@@ -218,11 +218,14 @@ test("says that nothing changed for a reassignment or a deletion of nothing", as
 
 test("a user's link shows the ACLs that apply to it", async (page, cluster) => {
     await cluster.api("PUT", "/v1/users/ann", { password: "secret" });
-    await cluster.api("POST", "/v1/acls", { acls: [allow("User:ann", "hers"), allow("User:anna", "longer"), allow("User:*", "public")] });
+    await cluster.api("POST", "/v1/acls", { acls: [allow("User:ann", "hers"), allow("User:anna", "longer"), allow("User:*", "public"),
+        allow("Group:ops", "theirs")] });
     await show(page, "users");
     await row(page, "ann").getByRole("link", { name: "ACLs" }).click();
     await see(page, "hers");
     await see(page, "public");
+    await see(page, "theirs");
+    await see(page, "whose members are unknown here");
     assert.equal(await row(page, "longer").count(), 0);
     await click(page, "Show all");
     await see(page, "longer");

@@ -96,7 +96,8 @@ function deleteAcl(acl) {
 /** @param {Api.Acl[]} acls */
 function aclTable(acls) {
     const user = param("user");
-    const applying = acls.filter(({ principal }) => !user || principal === `User:${user}` || principal === "User:*");
+    // Only a token says which groups a user has.
+    const applying = acls.filter(({ principal }) => !user || principal === `User:${user}` || principal === "User:*" || principal.startsWith("Group:"));
     return pagedTable({
         label: "ACLs",
         stacked: true,
@@ -115,7 +116,7 @@ function aclTable(acls) {
 }
 
 function userFilter() {
-    return param("user") && h("div.actions", null, muted(`Those that apply to User:${param("user")}`),
+    return param("user") && h("div.actions", null, muted(`Those that apply to User:${param("user")}, and any for groups, whose members are unknown here`),
         button("Show all", () => setParams({ user: null, page: null }), "small"));
 }
 
