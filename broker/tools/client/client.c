@@ -343,7 +343,8 @@ static const char *reason(const struct client *client)
         return "invalid response. The port is not a Kafka listener, or it requires TLS (see "
                "--command-config)";
     if (client->login && client->login->mechanism == SASL_OAUTHBEARER)
-        return "connection closed by the server. It may still lack the identity provider's keys: see its "
+        return "connection closed by the server. It may still lack the identity provider's keys, or read "
+               "other claims than other nodes: see its "
                "log, and try again. Also check that this is a broker listener, not a controller listener";
     if (client->login)
         return "connection closed by the server. Check that this is a broker listener, not a controller "

@@ -151,7 +151,7 @@ const struct command commands[] = {
      "      Group:NAME, or all users with '*'; --prefix matches every resource whose name starts with NAME"},
     {"acl remove", cli_acl_remove, "USER [OPERATION...] " OF_WHAT " [--host ADDRESS]... [--deny]",
      "Delete and print the ACLs that match the arguments of `acl add`; an omitted argument matches any "
-     "value"},
+     "value,\n      but only --deny deletes those that deny"},
     {"connection list", cli_connection_list,
      WHICH_CONNECTIONS " [--by FIELD] [--closed] [--nodes] [--long] [--limit N]",
      "List the connections of clients with their topics and traffic, the busiest first"},
