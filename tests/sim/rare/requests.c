@@ -12,6 +12,7 @@
 #include "protocol/list_offsets.h"
 #include "tests/sim/client.h"
 #include "tests/sim/controller/brokers.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/rare/rare.h"
 
 enum { PAUSE_US = 600000, CALL_MS = 4000, MAGIC_AT = 16, LAST_DELTA_AT = 23, RECORDS = 2 };
@@ -82,10 +83,15 @@ static void put_records(const struct world *world, enum defect defect, struct bu
         out->size--;
 }
 
-/* The last two errors come only after an append. */
-static bool was_appended(int16_t error)
+/* A batch that has to be compressed again can time out before its append. The disks' checker sees the rest.
+ */
+static bool was_appended(const struct world *world, int16_t error)
 {
-    return !error || error == KE_NOT_ENOUGH_REPLICAS_AFTER_APPEND || error == KE_REQUEST_TIMED_OUT;
+    if (error == KE_REQUEST_TIMED_OUT)
+        return !excused(plan_has(&world->plan, WITH_REWRITTEN_BATCHES),
+                        "S2: an invalid batch may have timed out while it waited to be rewritten");
+
+    return !error || error == KE_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
 }
 
 static void on_produced(void *context, enum err err, void *body, struct arena *arena)
@@ -94,7 +100,7 @@ static void on_produced(void *context, enum err err, void *body, struct arena *a
     const struct produce_response *response = body;
     (void)arena;
 
-    if (!err && was_appended(response->topics.items[0].partitions.items[0].error_code))
+    if (!err && was_appended(asked->world, response->topics.items[0].partitions.items[0].error_code))
         world_fail(asked->world, asked->defect == DEFECT_NONE ? "Y2" : "S2",
                    "%s takes a client's batch with %s", truth_name(asked->world, asked->place),
                    defect_names[asked->defect]);

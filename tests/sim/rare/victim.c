@@ -1,5 +1,6 @@
 /* victim.c - chooses a replica, and takes files or records from it; see rare.h. */
 #include "tests/sim/broker.h"
+#include "tests/sim/excuses.h"
 #include "tests/sim/rare/rare.h"
 #include "tests/sim/storage/spoil.h"
 
@@ -50,6 +51,11 @@ void victim_remove_files(const struct victim *victim, int64_t first, int64_t las
         text_join(text, sizeof text, name, "");
         int64_t offset = segment_name_offset(text);
         if (offset < first || offset > last || !text_ends_with(text, ending))
+            continue;
+
+        /* A running node takes its log directory for failed if a file that it is writing is gone. */
+        bool is_of_cleaner = text_ends_with(text, ".cleaned") || text_ends_with(text, ".swap");
+        if (excused(is_of_cleaner && broker_node(victim->machine), "S0: a running cleaner keeps its files"))
             continue;
 
         map_remove_str(&dir->names, str_of(text));
