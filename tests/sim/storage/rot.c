@@ -29,6 +29,15 @@ static bool is_good(const struct machine *machine, const struct plog *log, int64
     return true;
 }
 
+/* The fault flips one bit. A file of the same size that differs more was written by the cleaner. */
+static bool differs_in_one_byte(const struct buf *file, const struct buf *intact)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < file->size && count < 2; i++)
+        count += file->data[i] != intact->data[i];
+    return count == 1;
+}
+
 const struct buf *rot_stand_in(const struct sim_disk *disk, const struct segment *segment)
 {
     const struct world *world = disk->machine->world;
@@ -46,8 +55,8 @@ const struct buf *rot_stand_in(const struct sim_disk *disk, const struct segment
 
     const struct buf *intact = &spot->intact->cache, *file = sim_disk_peek(disk, spot->path);
     bool is_placeholder = segment->size <= 1;
-    bool is_intact = file && file->size == intact->size && memcmp(file->data, intact->data, file->size) == 0;
-    bool is_damaged = segment->size == (int64_t)intact->size && !is_intact;
+    bool is_whole = file && file->size == intact->size && !differs_in_one_byte(file, intact);
+    bool is_damaged = segment->size == (int64_t)intact->size && !is_whole;
     return is_placeholder || is_damaged ? intact : NULL;
 }
 
