@@ -89,6 +89,8 @@ enum err cleaner_begin(struct plog *log, const struct clean_need *need, const st
                 : INT64_MAX;
         cleaner->filter.record_max = how->only ? 0 : log->config.record_max;
         cleaner->need = *need;
+        for (size_t i = 0; i < log->epochs.list.count; i++)
+            vec_push(&cleaner->epochs.list, log->epochs.list.items[i]);
         cleaner->cuts = log->cuts;
         cleaner->disk = log->disk;
         cleaner->dir = mem_copy_text(log->dir, strlen(log->dir));
@@ -328,6 +330,7 @@ void cleaner_free(struct cleaner *cleaner, struct plog *log)
     clean_filter_free(&cleaner->filter);
     buf_free(&cleaner->pending);
     mem_free(cleaner->dir);
+    epochs_free(&cleaner->epochs);
     mem_free(cleaner);
 }
 
@@ -361,6 +364,13 @@ static enum err copy_batch(struct cleaner *cleaner, const struct record_batch *b
     return pending->size < cleaner->write_bytes ? OK : write_pending(cleaner);
 }
 
+/* No checksum covers an epoch. Once a wrong one is copied, no other replica's file can repair it. */
+static bool has_wrong_epoch(const struct cleaner *cleaner, const struct record_batch *batch)
+{
+    int32_t epoch = epochs_at(&cleaner->epochs, batch_last_offset(batch));
+    return epoch >= 0 && epoch != batch->leader_epoch;
+}
+
 static enum err read_source(struct cleaner *cleaner)
 {
     struct batch_scan scan;
@@ -372,6 +382,8 @@ static enum err read_source(struct cleaner *cleaner)
         err = scan_next(&scan, &batch);
         /* No checksum covers an offset. By a wrong one, transactions would be mistaken for one another. */
         if (!err && (batch.base_offset < cleaner->source_next || batch_next_offset(&batch) > cleaner->next))
+            err = ERR_CORRUPT;
+        if (!err && has_wrong_epoch(cleaner, &batch))
             err = ERR_CORRUPT;
         if (err)
             break;

@@ -43,6 +43,7 @@ struct clean_how {
 struct cleaner {
     struct clean_filter filter;
     struct clean_need need;
+    struct epochs epochs; /* The log's, for the worker. */
     enum { CLEAN_NOTE, CLEAN_COPY, CLEAN_SEAL, CLEAN_SYNC } phase;
     struct disk *disk;
     char *dir;     /* A copy of the log's, which may close during cleaner_work(). */
