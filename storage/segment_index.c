@@ -182,7 +182,12 @@ static enum err note_from(struct segment *segment, int64_t pos, int64_t index_in
     int64_t size = segment->size;
     scan_init(&scan, file, pos, size, false);
     for (int64_t next = segment->base; !(err = scan_next(&scan, &batch)); pos = scan.pos) {
-        segment->flawed |= batch.base_offset < next;
+        bool goes_back = batch.base_offset < next;
+        segment->flawed |= goes_back;
+
+        /* An entry with too low an offset would lead a reader past the batches that it asks for. */
+        if (goes_back)
+            segment->unindexed = 0;
         segment_note(segment, &batch, pos, index_interval);
         next = segment->next;
     }

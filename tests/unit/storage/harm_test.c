@@ -291,3 +291,36 @@ Test(harm, indexes_that_are_older_than_their_segment_do_not_outlive_the_next_sta
     }
     end_world(&world);
 }
+
+/* `bytes` are the segment's as they were written. */
+static void check_no_batch_is_passed(const struct segment *segment, const struct buf *bytes, int seed)
+{
+    struct record_batch batch;
+    for (size_t pos = 0; !batch_view(bytes->data + pos, bytes->size - pos, &batch); pos += (size_t)batch.size)
+        cr_assert_leq(segment_floor(segment, batch_last_offset(&batch)), (int64_t)pos, "seed %d", seed);
+}
+
+Test(harm, to_an_offset_makes_no_index_that_passes_a_batch)
+{
+    enum { OFFSET_LOWEST = 7 };
+    for (int seed = 0; seed < SEEDS; seed++) {
+        struct world world;
+        struct file *file;
+        begin_world(&world, (uint64_t)seed);
+        world.log->config.segment_bytes = world.twin->config.segment_bytes = 1 << 20;
+        write_some(&world, 60);
+
+        struct segment *segment = world.log->segments.items[0];
+        struct victim victim = pick(&world, ".log");
+        size_t pos = any_boundary(&world, &victim.bytes) + OFFSET_LOWEST;
+        uint8_t flipped = (uint8_t)(victim.bytes.data[pos] ^ 1 << draw(&world, 8));
+        cr_assert_eq(segment_file(segment, false, &file), OK);
+        cr_assert_eq(file->ops->write(file, (int64_t)pos, &flipped, 1), OK);
+
+        cr_assert_eq(segment_rebuild_index(segment, world.config.index_interval_bytes), OK);
+        check_no_batch_is_passed(segment, &victim.bytes, seed);
+
+        buf_free(&victim.bytes);
+        end_world(&world);
+    }
+}
