@@ -460,7 +460,7 @@ Test(siphash, gives_the_published_values)
 }
 
 /* No checksum covers it, and what is written anew would look good. */
-Test(compaction, stops_at_an_offset_that_has_rotted)
+static void rot_in_header(int64_t pos)
 {
     for (uint64_t seed = 0; seed < 20; seed++) {
         struct world world;
@@ -469,9 +469,21 @@ Test(compaction, stops_at_an_offset_that_has_rotted)
         write_some(&world, 100);
         settle(&world);
         cr_assert_eq(segment_file(world.log->segments.items[0], false, &file), OK);
-        cr_assert_eq(file->ops->write(file, 5, "\1", 1), OK);
+        cr_assert_eq(file->ops->write(file, pos, "\1", 1), OK);
         cr_expect_eq(clean(&world, KEYS, NULL), ERR_CORRUPT);
         cr_expect_eq(world.log->swaps, 0);
         end_world(&world);
     }
+}
+
+Test(compaction, stops_at_an_offset_that_has_rotted)
+{
+    enum { IN_OFFSET = 5 };
+    rot_in_header(IN_OFFSET);
+}
+
+Test(compaction, stops_at_an_epoch_that_has_rotted)
+{
+    enum { IN_EPOCH = 13 };
+    rot_in_header(IN_EPOCH);
 }
