@@ -26,7 +26,8 @@ struct entry { /* A batch that is not acknowledged yet. */
     int32_t sequence;
     int64_t number; /* Of all batches for its partition. */
     bool in_flight;
-    bool doubtful; /* Its connection broke once: it may be written. */
+    bool doubtful;          /* Its connection broke once: it may be written. */
+    bool met_deleted_topic; /* Its last try did. */
     bool committed;
     int tries;
 };
@@ -192,17 +193,22 @@ static bool begin_anew(const struct writer *writer, struct lane *lane)
 static bool may_pass(const struct writer *writer, const struct lane *lane, const struct entry *entry,
                      int16_t error, int32_t node)
 {
+    const struct entry *first = lane->entries.items[0];
+
     switch (error) {
     /*
      * Right after a batch that failed; never for the first in line. A leader that was replaced within the
      * last second may say it all the same: he does not know better. Versions of librdkafka before 2.3 count
      * what may be written as the first that is, and give up when the next one is out of order.
+     * A broker has no partition of a deleted topic, and so no refusal that would explain the gap later.
      */
     case KE_OUT_OF_ORDER_SEQUENCE_NUMBER:
         return writer->idempotent &&
-               (place_in(lane, entry) > (size_t)lane->entries.items[0]->doubtful ||
+               (place_in(lane, entry) > (size_t)first->doubtful ||
                 excused(truth_leader(writer->client.process.world, lane->known->place) != node,
-                        "I3: a deposed leader found a gap in a sequence"));
+                        "I3: a deposed leader found a gap in a sequence") ||
+                excused(entry != first && first->met_deleted_topic,
+                        "I3: a topic was undeleted between two batches in flight"));
     case KE_NETWORK_EXCEPTION:
     case KE_NOT_LEADER_OR_FOLLOWER:
     case KE_UNKNOWN_TOPIC_OR_PARTITION:
@@ -225,6 +231,7 @@ static void take_result(struct writer *writer, const struct sent *sent, int16_t 
     lane->in_flight--;
     sent->entry->in_flight = false;
     sent->entry->doubtful |= error == KE_NETWORK_EXCEPTION;
+    sent->entry->met_deleted_topic = error == KE_UNKNOWN_TOPIC_ID && truth_is_deleted(world, sent->place);
     if (!error) {
         acknowledge(writer, lane, sent->entry, node, base);
         return;
