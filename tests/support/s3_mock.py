@@ -119,6 +119,7 @@ class S3Handler(Handler):
         return 200, b"", {"ETag": '"1"'}
 
     def get(self, key, _query, _body):
+        self.server.on_get(key)
         data = self.server.objects.get(key)
         if data is None:
             raise S3Error(404, "NoSuchKey")
@@ -157,7 +158,7 @@ class S3Mock(Server):
         self.region, self.skew_s, self.page_size = "us-east-1", 0, 3
         self.responses = {}  # Name of a handler's method -> status, body and headers, in place of its own.
         self.crc32c = "verified"  # Or "ignored", or "rejected".
-        self.on_put = lambda key: None
+        self.on_put = self.on_get = lambda key: None
         self.requests, self.used_keys, self.connections = [], [], set()
         self.url = f"http{'s' if identity else ''}://{self.address}"
         if identity:

@@ -12,6 +12,7 @@ struct reading {
     uint64_t serial;
     int slot;
     struct tier_access access;
+    int64_t start;       /* Where the job began. */
     int64_t offset, end; /* The range that is left to read. */
     int64_t failed_end;  /* The end of the segment that could not be read. */
     enum err err;
@@ -64,8 +65,10 @@ static void note_failure(struct tier_work *work, const struct reading *self)
         log_event(&runtime->logger, LOG_WARN, "tier", "cannot read uploaded segments back", "error=\"%s\"",
                   (const char *)readback->problem.data);
 
+    /* Only failures at one segment lengthen the wait, or rare errors would stall a long range. */
+    bool has_advanced = self->offset > self->start;
     int64_t most_ms = span_of(config_int(runtime->config, "remote.log.manager.task.retry.backoff.max.ms"));
-    int64_t ms = backoff_next_steep_ms(readback->backoff_ms, BACKOFF_MS, most_ms);
+    int64_t ms = backoff_next_steep_ms(has_advanced ? 0 : readback->backoff_ms, BACKOFF_MS, most_ms);
     readback->backoff_ms = ms < most_ms ? ms : most_ms + 1;
     readback->due_ms = env_now(runtime->env) + readback->backoff_ms;
 }
@@ -129,6 +132,7 @@ static void start_reading(struct tier_work *work)
     *self = (struct reading){.job = {.work = run_reading, .done = on_read},
                              .tiers = tiers,
                              .serial = ++tiers->remote->next_serial,
+                             .start = offset,
                              .offset = offset,
                              .end = end};
     tier_access_init(&self->access, tiers->remote->store, &place, state);

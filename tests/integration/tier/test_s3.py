@@ -5,10 +5,10 @@ import subprocess
 
 import pytest
 
-from support.clients import check_complete, delete_records
+from support.clients import Writer, check_complete, delete_records
 from support.cluster import GUARD_S, wait_for
 from support.fault_proxy import FaultProxy
-from support.s3_mock import BUCKET, KEY_ID, QUICK, S3, SECRET, S3Mock, error_body, first_probe, isolated, store_check
+from support.s3_mock import BUCKET, KEY_ID, QUICK, S3, SECRET, S3Error, S3Mock, error_body, first_probe, isolated, store_check
 from support.s3_tiers import AIVEN, write_tiered
 from support.stores import Identity
 
@@ -46,6 +46,33 @@ def test_records_survive_each_fault_and_are_deleted_with_the_topic(start_isolate
         wait_for(lambda: first not in s3.objects, "the oldest segment to be deleted")
         node.cluster.cairn("topic", "delete", "t", "--permanent")
         wait_for(lambda: not any(key.endswith((".log", ".index")) for key in list(s3.objects)), "the objects to be deleted")
+
+
+def test_errors_at_different_segments_do_not_lengthen_the_wait_to_read_back(start_isolated, s3):
+    """With a growing wait, these segments would take a quarter of an hour."""
+    segments, refused = 36, set()
+    node = start_isolated({**s3.settings(), **QUICK, "remote.log.segment.bytes": 20_000})
+    cluster = node.cluster
+    cluster.wait_ready()
+    cluster.create("t", remote_storage_enable="true")
+    writer = Writer(cluster, "t", batch_size=10_000)
+    for number in range(segments * 20):
+        writer.write(f"{number:01000}")
+    writer.finish()
+    wait_for(lambda: sum(len(data) for key, data in list(s3.objects.items()) if key.endswith(".log")) >= segments * 20_000, "the uploads")
+
+    def refuse_once(key):
+        if key.endswith(".log") and key not in refused:
+            refused.add(key)
+            raise S3Error(403, "AccessDenied")
+
+    s3.on_get = refuse_once
+    cluster.cairn("kafka-configs", "--alter", "--topic", "t", "--add-config", "local.retention.ms=1")
+    wait_for(lambda: not pathlib.Path(node.disks[0], "t-0", f"{0:020}.log").exists(), "the local segment to go")
+    assert len(refused) >= segments
+
+    s3.on_get = lambda key: None
+    check_complete(cluster, "t", writer)
 
 
 def checksums_of_large_uploads(s3):
