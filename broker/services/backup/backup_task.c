@@ -87,7 +87,7 @@ static void take_log(struct backup_work *work, struct backup_task *task)
     backup_propose(work, next);
     list_end_take(&work->base.last, &task->base.upload);
 
-    if (next.log.head.end == task->base.upload.limit) {
+    if (task_has_caught_up(&work->base, &task->base)) {
         work->waiting_ms = task->base.begun_ms;
         work->waiting_size = task->begun_size;
     }

@@ -84,6 +84,12 @@ void task_queue_check(const struct task_queue *queue)
     }
 }
 
+/* The high watermark may be below the log's end, as after an election. Then it takes several uploads. */
+static void make_log_due(struct remote_work *work)
+{
+    work->due_end = work->partition->log ? partition_figures(work->partition).end_offset : 0;
+}
+
 /* The task was planned before these reasons arose, so its result does not settle them. */
 static void look_after_task(struct remote_work *work)
 {
@@ -102,6 +108,12 @@ void tasks_look_again(struct remote_store *remote, enum look_again reason)
             struct remote_work *work = container_of(link, struct remote_work, in_all);
             queues[i]->kind->look_again(work, reason);
             work->must_look[reason] = work->busy;
+            if (reason != LOOK_FOR_UPLOADS)
+                continue;
+
+            /* A later sample may have records that these uploads leave out. */
+            task_work_sample(work);
+            make_log_due(work);
         }
 }
 
@@ -129,6 +141,7 @@ void task_work_reset(struct remote_work *work)
     work->leader_epoch = work->partition->state.leader_epoch;
     work->busy = false;
     memset(work->must_look, 0, sizeof work->must_look);
+    make_log_due(work);
 }
 
 void task_work_leave(struct remote_work *work)
@@ -211,6 +224,12 @@ const char *task_why_overdue(const struct remote_work *work, int purpose)
 static bool has_log(const struct partition *partition)
 {
     return partition->log && !partition_dir_failed(partition);
+}
+
+bool task_has_caught_up(const struct remote_work *work, const struct remote_task *task)
+{
+    int64_t end = task->upload.next.head.end;
+    return end == task->upload.limit && end >= work->due_end;
 }
 
 static void task_free(struct remote_task *task)

@@ -53,6 +53,7 @@ struct remote_work { /* Of one partition. It is the first field of its kind's st
     bool must_look[LOOK_REASONS]; /* Once more, when the running task has ended. */
     int last_purpose;             /* Of the last task... */
     int64_t begun_ms;             /* ...and when that began. */
+    int64_t due_end;              /* Records before this offset do not wait for the upload interval. */
     struct list_end last;
     struct coverage coverage;
     struct task_failure failures[TASK_PURPOSES_MAX];
@@ -118,6 +119,8 @@ bool task_work_is_idle(const struct remote_work *work);
 
 void task_start(
     struct remote_work *work); /* If one is due. It is idle, a slot is free, and its loop paused. */
+/* Whether a successful upload has left no record that is due, so that the upload interval begins again. */
+bool task_has_caught_up(const struct remote_work *work, const struct remote_task *task);
 /* Puts off the next task with this purpose. `why` is for `cairn doctor`. */
 void task_note_failure(struct remote_work *work, int purpose, struct str why);
 void task_forget_failure(struct remote_work *work, int purpose);

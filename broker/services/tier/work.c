@@ -110,7 +110,7 @@ static void take_upload(struct tier_work *work, struct task *task)
     work->proposed = upload->next;
     if (tier_segment_count(&upload->next) == 1 || tier_age_ms(&upload->next.head) > work->newest_ms)
         work->newest_ms = tier_age_ms(&upload->next.head);
-    if (upload->next.head.end == upload->limit)
+    if (task_has_caught_up(&work->base, &task->base))
         work->waiting_ms = task->base.begun_ms;
     list_end_take(&work->base.last, upload);
 }

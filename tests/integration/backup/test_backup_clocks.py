@@ -3,6 +3,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import time
 
 import pytest
@@ -11,7 +12,7 @@ from confluent_kafka import Producer
 from support.backup_status import status_of
 from support.backup_tools import Counter, backup_settings, holding, lose_and_restore, segments_in, wait_for_backup
 from support.bad_clock import SkewedCluster
-from support.cluster import PATIENT, wait_for
+from support.cluster import GUARD_S, PATIENT, wait_for
 from support.restoring import checkpoints, lose, preview, restore, values_of, write
 
 HOUR_S = 3600
@@ -125,6 +126,34 @@ def test_after_a_gap_the_backup_is_current_at_once(clusters, tmp_path, nodes, ev
     assert time.monotonic() - started < 30, "a regular round comes after 75 s"
     assert restore(cluster.nodes[1], "--dry-run", "--new")["cut_ms"] > (time.time() + MONTH_S - HOUR_S) * 1000
     assert len(holding(segments_in(tmp_path), "last")) >= 2
+
+
+def test_records_that_are_committed_after_the_first_upload_of_a_gap_do_not_wait(clusters, tmp_path):
+    """A stopped follower keeps the high watermark below the log's end, where an election leaves it for a moment."""
+    cluster = clusters(3, **{**backup_settings(tmp_path, 300000), **PATIENT, "num_io_threads": 3})
+    leader = cluster.controller()
+    follower = cluster.nodes[max(cluster.nodes.keys() - {leader.id})]
+    cluster.place("plain", f"{leader.id}:{follower.id}")
+    cluster.place("tiered", f"{leader.id}:{follower.id}", "remote.storage.enable=true")
+    wait_for(lambda: status_of(cluster)["limit"], "the first examination")
+    for value in "first", "committed":
+        write(cluster, "plain", [value])
+        write(cluster, "tiered", [value])
+
+    producer = Producer({"bootstrap.servers": leader.address, "acks": 1, "log_level": 0})
+    producer.list_topics()
+    follower.signal(signal.SIGSTOP)
+    producer.produce("plain", "last")
+    producer.produce("tiered", "last")
+    assert producer.flush(GUARD_S) == 0
+
+    cluster.turn_all(MONTH_S)
+    wait_for(lambda: len(holding(segments_in(tmp_path), "committed")) == 2, "the first uploads")
+    assert not holding(segments_in(tmp_path), "last")
+
+    follower.signal(signal.SIGCONT)
+    wait_for(lambda: len(holding(segments_in(tmp_path), "last")) == 2, "the next uploads")
+    wait_for(lambda: status_of(cluster)["state"] == "current", "a current backup")
 
 
 def test_a_store_that_fails_after_a_downtime_is_reported(clusters, tmp_path):
