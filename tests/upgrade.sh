@@ -10,7 +10,8 @@ export XDG_STATE_HOME="$PWD/build/released/state"
 upgrade_from() {
     SLICE=1 OTHER=$1 /usr/bin/python3 -m pytest -p no:cacheprovider -q --tb=short -k "upgrade or an_older_controller" \
         tests/integration/security/test_group_acls.py \
-        tests/integration/security/test_identity.py tests/integration/security/test_scram_fallback.py tests/integration/deploy/test_upgrade.py
+        tests/integration/security/test_identity.py tests/integration/security/test_scram_fallback.py tests/integration/deploy/test_upgrade.py \
+        tests/integration/deploy/test_upgrade_under_load.py
 }
 
 if [ -n "${OTHER:-}" ]; then
