@@ -11,27 +11,20 @@ import subprocess
 
 import pytest
 from support.backup_tools import lose_and_restore, wait_for_backup
-from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, Node, wait_for
+from support.cluster import ADMIN_PORT, CAIRN, GUARD_S, wait_for
 from support.feature_levels import UNSUPPORTED_VERSION, levels
 from support.mirror_tools import Mirror
 from support.power_failure import flushing
 from support.registry_tools import RegistryNode
+from support.released import OTHER, ReleasedNode
 from support.restoring import lose, offsets_of, restore, wait_for_cut
 from support.schemas import call
 from support.tables import table_settings, wait_for_rows
 from support.tiered_tools import EARLIEST, TieredCluster, wait_claims
 from support.tls import Certificates
 
-OTHER = os.environ.get("OTHER")
 HAS_FEATURES = OTHER and "restore" in subprocess.run([OTHER, "help"], capture_output=True, text=True, check=False).stdout
 pytestmark = pytest.mark.skipif(not HAS_FEATURES, reason="OTHER is not a release with tiered storage and mirrors")
-
-
-class ReleasedNode(Node):
-    binary = OTHER
-
-    def command(self, properties):
-        return [self.binary, "server", properties]
 
 
 class ReleasedCluster(TieredCluster):

@@ -1,8 +1,7 @@
 """Three nodes of the release in OTHER are upgraded by docs/operate/upgrading.md while clients go on writing.
 
-tests/upgrade.sh runs this test.
+tests/upgrade.sh runs this test with each release. Without OTHER, the nodes restart on the same binary.
 """
-import os
 import re
 import subprocess
 import threading
@@ -11,18 +10,11 @@ import pytest
 from confluent_kafka import Producer
 from support.backup_tools import Counter
 from support.clients import Writer, check_complete
-from support.cluster import CAIRN, GUARD_S, Cluster, Node, wait_for
+from support.cluster import CAIRN, GUARD_S, Cluster, wait_for
+from support.released import OTHER, ReleasedNode
 
-OTHER = os.environ.get("OTHER")
 PARTITIONS = 6
-pytestmark = pytest.mark.skipif(not OTHER, reason="OTHER names no release")
-
-
-class ReleasedNode(Node):
-    binary = OTHER
-
-    def command(self, properties):
-        return [self.binary, "server", properties]
+WRITES_BETWEEN_STEPS = 100 if OTHER else 10  # `make test` has only a few seconds for it.
 
 
 class ReleasedCluster(Cluster):
@@ -55,8 +47,8 @@ class Load(threading.Thread):
         return [self.counter.done, *(len(writer.acknowledged) for writer in self.writers)]
 
     def wait_for_more(self):
-        before = self.progress()
-        wait_for(lambda: all(now >= then + 100 for now, then in zip(self.progress(), before)), "all clients to go on")
+        wanted = [count + WRITES_BETWEEN_STEPS for count in self.progress()]
+        wait_for(lambda: all(count >= least for count, least in zip(self.progress(), wanted, strict=True)), "all clients to go on")
 
     def stop(self):
         self.ending.set()
@@ -67,7 +59,7 @@ class Load(threading.Thread):
 
 def store_settings(store):
     """As much as the release has: tiered storage from 1.0.0 on, and the backup from 1.1.0 on."""
-    commands = subprocess.run([OTHER, "help"], capture_output=True, text=True, check=False).stdout
+    commands = subprocess.run([ReleasedNode.binary, "help"], capture_output=True, text=True, check=False).stdout
     settings = {}
     if re.search(r"^\s+restore\s", commands, re.MULTILINE):
         settings = {"remote.log.storage.system.enable": "true", "remote.log.storage.url": f"file://{store}",
