@@ -118,12 +118,13 @@ enum bug {
     BUG_LONE_LEADER_DROPS, /* U7 with only,acks-1,unclean-elections: below min ISR a leader truncates. */
 
     /* Mirrors. */
-    BUG_SOURCE_UNCHECKED, /* L1: a mirror goes on after the source was truncated. */
-    BUG_SOURCE_TXN_OPEN,  /* L2: a promotion leaves the transactions of the source open. */
-    BUG_SOURCE_PRODUCERS, /* L3: a promoted partition remembers the producers of the source. */
-    BUG_RESET_UNMARKED,   /* L4: the offset at the source undoes the reset of a group that has moved. */
-    BUG_MIRROR_UNSTABLE,  /* L5 with only,mirror: consumers get the source's open transactions. */
-    BUG_OFFSET_UNCOPIED,  /* L6 with only,mirrored-offsets: a group's offset arrives before its records. */
+    BUG_SOURCE_UNCHECKED,    /* L1: a mirror goes on after the source was truncated. */
+    BUG_CUT_BELOW_WATERMARK, /* L1 with only,mirror,durable: a log is cut below its checkpointed watermark. */
+    BUG_SOURCE_TXN_OPEN,     /* L2: a promotion leaves the transactions of the source open. */
+    BUG_SOURCE_PRODUCERS,    /* L3: a promoted partition remembers the producers of the source. */
+    BUG_RESET_UNMARKED,      /* L4: the offset at the source undoes the reset of a group that has moved. */
+    BUG_MIRROR_UNSTABLE,     /* L5 with only,mirror: consumers get the source's open transactions. */
+    BUG_OFFSET_UNCOPIED,     /* L6 with only,mirrored-offsets: a group's offset arrives before its records. */
     /* Tiered storage. */
     BUG_LOCAL_GOES_EARLY,     /* O1: local retention deletes segments that are not uploaded. */
     BUG_REMOTE_IGNORED,       /* O1: a leader whose log ends before the remote segments takes new records. */

@@ -2,6 +2,7 @@
 #include "broker/core/replica/checkpoint_waits.h"
 
 #include "broker/core/replica/offset_checkpoints.h"
+#include "common/bugs.h"
 #include "common/marks.h"
 #include "common/minmax.h"
 
@@ -128,7 +129,7 @@ static void on_limits_saved(struct checkpoint_wait *wait, enum err err)
     partition->checkpoint.are_limits_saved = !err;
 
     if (err)
-        follower_drop_limits(partition);
+        checkpoint_drop_limits(partition);
     else
         wake_fetcher(partition);
 }
@@ -157,10 +158,7 @@ bool follower_may_truncate(struct partition *partition, int64_t offset, int64_t 
         return true;
 
     mark_reached("", "a truncation waits for the offset checkpoints");
-    self->has_limits = true;
-    self->are_limits_saved = false;
-    self->limit = offset;
-    self->recovery_limit = recovery_point;
+    checkpoint_set_limits(partition, offset, recovery_point);
     self->truncation.done = on_limits_saved;
     checkpoint_await(partition->replicas, partition->dir, &self->truncation);
     return false;
@@ -171,7 +169,18 @@ bool follower_is_limited_to(const struct partition *partition, int64_t offset)
     return partition->checkpoint.are_limits_saved && partition->checkpoint.limit <= offset;
 }
 
-void follower_drop_limits(struct partition *partition)
+void checkpoint_set_limits(struct partition *partition, int64_t offset, int64_t recovery_point)
+{
+    struct follower_checkpoint *self = &partition->checkpoint;
+    verify(recovery_point <= offset);
+
+    self->has_limits = true;
+    self->are_limits_saved = false;
+    self->limit = offset;
+    self->recovery_limit = recovery_point;
+}
+
+void checkpoint_drop_limits(struct partition *partition)
 {
     struct follower_checkpoint *self = &partition->checkpoint;
     if (!self->has_limits)
@@ -183,14 +192,17 @@ void follower_drop_limits(struct partition *partition)
 }
 
 /* The last checkpoints of a process describe the log as it is: no truncation follows them. */
-int64_t follower_limit_value(const struct partition *partition, enum checkpoint which, int64_t value)
+int64_t checkpoint_limit_value(const struct partition *partition, enum checkpoint which, int64_t value)
 {
     const struct follower_checkpoint *self = &partition->checkpoint;
     if (!self->has_limits || partition->dir->is_final)
         return value;
 
-    int64_t limit = which == CHECKPOINT_RECOVERY ? self->recovery_limit : self->limit;
-    return min_of(value, limit);
+    if (has_bug(BUG_CUT_BELOW_WATERMARK) && which == CHECKPOINT_WATERMARK)
+        return value;
+
+    bool says_synced = which == CHECKPOINT_RECOVERY || which == CHECKPOINT_WATERMARK;
+    return min_of(value, says_synced ? self->recovery_limit : self->limit);
 }
 
 /* A follower that cannot write checkpoints must not hold DeleteRecords up: deleting may be the cure. */

@@ -9,6 +9,8 @@
  *     corrupt, or the records that follow for deleted, compacted or committed.
  *   - Before it tells its leader of a new log start offset, on which DeleteRecords relies.
  *
+ * The leader of a mirrored partition truncates too. It sets the same limits, and writes the files itself.
+ *
  * INVARIANTS (checkpoint_waits_check). Each wait has a round in progress in its directory, or one is about to
  * begin. THREAD: the control loop. `done` runs with all data loops paused.
  */
@@ -60,8 +62,9 @@ struct follower_checkpoint {
     struct checkpoint_wait truncation, start;
     bool has_limits;
     bool are_limits_saved;
-    int64_t limit, recovery_limit; /* No checkpoint gets a higher offset until the truncation. */
-    bool has_new_start; /* Of a leader too. The next round waits for the changes of the log's files. */
+    int64_t limit;          /* No checkpoint gets a higher offset until the truncation. */
+    int64_t recovery_limit; /* For the recovery point and the high watermark, which say what is synced. */
+    bool has_new_start;     /* Of a leader too. The next round waits for the changes of the log's files. */
     bool is_saving_start;
     int64_t saved_start; /* The log start offset before that began. */
 };
@@ -73,8 +76,10 @@ struct follower_checkpoint {
 bool follower_may_truncate(struct partition *partition, int64_t offset, int64_t recovery_point);
 /* Is no offset in the checkpoints higher than this? */
 bool follower_is_limited_to(const struct partition *partition, int64_t offset);
-void follower_drop_limits(struct partition *partition); /* After the truncation, or if none will come. */
-int64_t follower_limit_value(const struct partition *partition, enum checkpoint which, int64_t value);
+
+void checkpoint_set_limits(struct partition *partition, int64_t offset, int64_t recovery_point);
+void checkpoint_drop_limits(struct partition *partition); /* After the truncation, or if none will come. */
+int64_t checkpoint_limit_value(const struct partition *partition, enum checkpoint which, int64_t value);
 
 void follower_save_start(struct partition *partition, int64_t old_start);
 int64_t follower_saved_start(const struct partition *partition); /* For any thread that may use the log. */

@@ -316,12 +316,13 @@ void mirrored_follow_start(struct partition *partition, int64_t source_start)
     partition_touch(partition);
 }
 
+/* A gap before `offset` goes too, so the log may end anywhere from the start of that segment on. */
 void mirrored_prepare_cut(struct partition *partition, int64_t offset, bool restart)
 {
-    struct plog *log = partition->log;
-    int64_t kept = restart ? 0 : offset;
-    log->recovery_point = min_of(kept, log->recovery_point);
-    partition_publish(partition);
+    const struct plog *log = partition->log;
+    int64_t base = log->segments.items[plog_segment_at(log, offset)]->base;
+
+    checkpoint_set_limits(partition, offset, restart ? 0 : min_of(base, offset));
 }
 
 enum err mirrored_cut(struct partition *partition, int64_t offset, bool restart)

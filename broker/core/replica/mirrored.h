@@ -93,6 +93,7 @@ void mirrored_follow_start(struct partition *partition, int64_t source_start);
 /*
  * Cuts the log back to `offset`, committed or not; with `restart` all of it goes, and it continues there. The
  * followers do the same at their next fetch. Control loop, after mirrored_prepare_cut() and a checkpoint.
+ * Then the caller ends the checkpoints' limits with checkpoint_drop_limits(), also if it has not cut.
  */
 void mirrored_prepare_cut(struct partition *partition, int64_t offset, bool restart);
 NODISCARD enum err mirrored_cut(struct partition *partition, int64_t offset, bool restart);

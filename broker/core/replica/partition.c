@@ -247,7 +247,7 @@ struct plog *partition_release_log(struct partition *partition)
         return NULL;
     replicas_pause_all(partition->replicas);
     journaling_erase_before(partition, INT64_MAX);
-    follower_drop_limits(partition);
+    checkpoint_drop_limits(partition);
     partition_stop_move(partition);
     compaction_leave(partition);
     scrubbing_stop_reading(partition);

@@ -181,7 +181,7 @@ static void take_state(struct partition *partition, const struct meta_partition 
     partition->state = *state;
     partition->isr.min = min_isr_of(partition->isr.min_config, state);
     if (!same_leader)
-        follower_drop_limits(partition);
+        checkpoint_drop_limits(partition);
     if (!known)
         partition->retry_ms = 0; /* An ISR change may have been refused for lack of this state. */
     bool renewed = assignment_take_state(partition);

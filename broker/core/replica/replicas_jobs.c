@@ -174,7 +174,7 @@ static int64_t checkpoint_value(struct partition *partition, enum checkpoint whi
 
 int64_t partition_checkpoint_value(struct partition *partition, enum checkpoint which)
 {
-    int64_t value = follower_limit_value(partition, which, checkpoint_value(partition, which));
+    int64_t value = checkpoint_limit_value(partition, which, checkpoint_value(partition, which));
     if (which == CHECKPOINT_RECOVERY && value >= 0 && value > partition->noted_point)
         partition->noted_point = value;
     return value;

@@ -291,7 +291,7 @@ static bool take_and_compare(struct fetched *fetched, const struct fetch_respons
 
     /* Limits that outlasted a truncation without effect would hold the checkpoints down for good. */
     if (log->cuts != cuts || (has_its_turn && fetched->pause_until_ms <= env_now(partition->replicas->env)))
-        follower_drop_limits(partition);
+        checkpoint_drop_limits(partition);
 
     if (log->start_offset > before.start)
         follower_save_start(partition, before.start);

@@ -76,7 +76,7 @@ static void tell_cut(struct mirror_copy *copy, enum mirror_note kind, const char
 static bool do_cut(struct mirror_copy *copy)
 {
     struct partition *partition = copy->partition;
-    if (!copy->cut_prepared || !may_cut(copy) || partition->dir->points_unsaved)
+    if (!may_cut(copy) || partition->dir->points_unsaved)
         return false;
     int64_t end = partition->log->end_offset;
     bool had_records = epochs_last(&partition->log->epochs) >= 0;
@@ -108,6 +108,16 @@ static bool do_cut(struct mirror_copy *copy)
             partition->log->end_offset, end);
     copy_restart(copy);
     return true;
+}
+
+static bool end_cut(struct mirror_copy *copy)
+{
+    if (!copy->cut_prepared)
+        return false;
+
+    bool has_cut = do_cut(copy);
+    checkpoint_drop_limits(copy->partition);
+    return has_cut;
 }
 
 /* ---- a promotion ---- */
@@ -245,9 +255,9 @@ bool copies_do_tasks(struct mirrors *mirrors)
     bool prepared = false, cut = false, left = false;
     struct mirror *mirror;
     each_copy(mirrors, &prepared, prepare_cut);
-    if (prepared) { /* The recovery points come down first, or a restart would take the logs for damaged. */
+    if (prepared) { /* The checkpoints come down first, or a restart would take the logs for damaged. */
         replicas_checkpoint(mirrors->replicas);
-        each_copy(mirrors, &cut, do_cut);
+        each_copy(mirrors, &cut, end_cut);
     }
     if (cut)
         replicas_checkpoint(mirrors->replicas);

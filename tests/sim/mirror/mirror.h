@@ -13,7 +13,7 @@
  *       gaps but the source's; byte for byte, unless the log cleaner here has removed records. The mirror's
  *       own markers are only in the source's gaps. A partition is cut, stops or moves its start only for a
  *       reason at the source. Once it has caught up, it has the source's transaction outcomes and last value
- *       of each key
+ *       of each key. Before a cut, the checkpoints come down to where the log will end
  *   L2  after a promotion no transaction of the source is open; after a planned one the log is the source's,
  *       and no record that the source has was aborted
  *   L5  a read_committed consumer, and the remote store, get the source's batches without a gap, none of an

@@ -185,11 +185,12 @@ void spoil_derived(struct world *world, struct machine *machine)
     }
 }
 
-int64_t spoil_recovery_point(const struct machine *machine, const char *dir, const char *topic, int32_t index)
+static int64_t checkpointed(const struct machine *machine, const char *dir, const char *name,
+                            const char *topic, int32_t index)
 {
     char path[SEGMENT_PATH_MAX], line[PARTITION_NAME];
     struct buf text = {0};
-    snprintf(path, sizeof path, "%s/recovery-point-offset-checkpoint", dir);
+    snprintf(path, sizeof path, "%s/%s", dir, name);
     snprintf(line, sizeof line, "\n%s %d ", topic, index);
     const struct buf *file = sim_disk_peek(&machine->disk, path);
     if (file)
@@ -199,6 +200,16 @@ int64_t spoil_recovery_point(const struct machine *machine, const char *dir, con
     int64_t offset = found ? strtoll(found + strlen(line), NULL, 10) : 0;
     buf_free(&text);
     return offset;
+}
+
+int64_t spoil_recovery_point(const struct machine *machine, const char *dir, const char *topic, int32_t index)
+{
+    return checkpointed(machine, dir, "recovery-point-offset-checkpoint", topic, index);
+}
+
+int64_t spoil_watermark(const struct machine *machine, const char *dir, const char *topic, int32_t index)
+{
+    return checkpointed(machine, dir, "replication-offset-checkpoint", topic, index);
 }
 
 /* For S4. In a last segment: earlier ones are not read at a start, and left to scrubbing (rot.c). */
