@@ -83,6 +83,12 @@ int32_t mirror_coordinator(const struct world *world, const char *internal_topic
 /* L3: a producer here was told that this batch is at `offset`. */
 void mirror_acknowledged(struct world *world, struct place place, int64_t offset, const struct buf *bytes);
 
+/* ---- last_values.c ---- */
+
+/* For a replica that has the source's present history up to its end. */
+void last_values_check(const struct machine *machine, struct plog *log,
+                       const struct source_partition *source);
+
 /* ---- final_gap.c ---- */
 
 /* `end` is a replica's log end offset, which mirror_extent() does not include yet. */

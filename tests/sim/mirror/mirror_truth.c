@@ -2,7 +2,6 @@
 #include "tests/sim/mirror/mirror.h"
 
 #include "broker/core/replica/mirrored.h"
-#include "protocol/record_iter.h"
 #include "tests/sim/broker.h"
 #include "tests/sim/controller/brokers.h"
 #include "tests/sim/excuses.h"
@@ -237,80 +236,6 @@ static struct comparison compare_all(const struct replica *replica, int64_t end)
     if (!state.histories)
         fail(replica, "L1", "has committed batches of two histories of the source", state.next);
     return state;
-}
-
-/* ---- L1: what a consumer makes of them ---- */
-
-struct table { /* For each key the offset of its value, plus one; 0: it has none. */
-    int64_t at[SOURCE_KEYS];
-};
-
-static void table_put(struct table *table, const struct source_batch *batch, int64_t offset, int64_t start)
-{
-    int64_t index = offset - batch->base;
-    if (offset >= start)
-        table->at[batch->keys[index]] = batch->tombstones >> index & 1 ? 0 : offset + 1;
-}
-
-static void check_outcome(const struct replica *replica, const struct record_batch *batch, enum fate fate)
-{
-    aborted_list list = {0};
-    bool hidden = false;
-    if (excused(plog_aborted(replica->partition->log, batch->base_offset, batch_next_offset(batch), &list),
-                "L1: the aborted transactions could not be read"))
-        return;
-    for (size_t i = 0; i < list.count; i++)
-        hidden |= list.items[i].producer_id == batch->producer_id;
-    vec_free(&list);
-    if (hidden != (fate == FATE_ABORTED))
-        fail(replica, "L1", "has another outcome of a transaction than the source", batch->base_offset);
-}
-
-static void read_table(const struct replica *replica, struct table *table)
-{
-    const struct source_partition *source = replica->source;
-    struct log_walk walk;
-    log_walk_init(&walk, replica->machine, replica->partition->log, source->start);
-    while (log_walk_next(&walk) && walk.batch.base_offset < source->end) {
-        size_t index = source_batch_at(source, walk.batch.base_offset);
-        const struct source_batch *batch = source->log.items[index];
-        struct record_iter iter;
-        struct record record;
-        if (walk.batch.count == 0 || batch_is_filler(&walk.batch) || batch->marker)
-            continue;
-        enum fate fate = source_fate(source, index);
-        /* Nothing tells the outcome of a transaction whose records the source has all removed. */
-        if (batch->transactional && !excused(!batch->kept && fate != FATE_ABORTED,
-                                             "L1: the source has removed a transaction's batch"))
-            check_outcome(replica, &walk.batch, fate);
-        enum err err = record_iter_init(&iter, &walk.batch, BATCH_UNPACKED_MAX);
-        while (!err && fate == FATE_COMMITTED && record_next(&iter, &record))
-            table_put(table, batch, record.offset, source->start);
-        record_iter_free(&iter);
-    }
-}
-
-/* Of a replica that has the present history up to its end. */
-static void check_table(const struct replica *replica)
-{
-    const struct source_partition *source = replica->source;
-    struct table ours = {0}, theirs = {0};
-    read_table(replica, &ours);
-    /* Here the cleaner may have removed a record for one that the source lost later, as in a Kafka replica.
-     */
-    if (excused(source->topic->policy == SOURCE_COMPACTS && source->history > 1,
-                "L1: a compacted source has lost records"))
-        return;
-    for (size_t i = 0; i < source->log.count; i++) {
-        const struct source_batch *batch = source->log.items[i];
-        for (int64_t offset = batch->base; !batch->marker && offset < batch->next; offset++)
-            if (source_fate(source, i) == FATE_COMMITTED)
-                table_put(&theirs, batch, offset, source->start);
-    }
-    for (int key = 0; key < SOURCE_KEYS; key++)
-        if (ours.at[key] != theirs.at[key])
-            fail(replica, "L1", "has another last value of a key than the source",
-                 (ours.at[key] ? ours.at[key] : theirs.at[key]) - 1);
 }
 
 /* ---- L5 ---- */
@@ -590,7 +515,7 @@ bool mirror_has_caught_up(struct world *world, const struct source_partition *so
     for (int32_t i = 0; i < count; i++) {
         if (!excused(world->truth->rot.machine, "L1: some log has bit rot") &&
             !excused(replicas[i].partition->log->start_offset != source->start, "L1: a copy starts later"))
-            check_table(&replicas[i]);
+            last_values_check(replicas[i].machine, replicas[i].partition->log, source);
     }
     return count > 0;
 }
