@@ -8,7 +8,7 @@ SIM_LINK := $(CC) $(LDFLAGS) $(SIM_HEAP:%=-Wl,--wrap=%) -Wl,--wrap=turns_go_on -
 	-Wl,--wrap=peer_call -Wl,--wrap=partition_retain -Wl,--wrap=mirrored_cut -Wl,--wrap=partition_write \
 	-Wl,--wrap=local_call -Wl,--wrap=local_calls_deliver -Wl,--wrap=image_is_large -Wl,--wrap=image_snapshot_is_large \
 	$(patsubst %,-Wl$(comma)--wrap=%,plog_cut_end plog_restart plog_open plog_save plog_flush_now segment_begin plog_resume \
-		aside_open_corrupt plog_learn_producers plog_set_promotion state_writer_lower_now topic_setting_int)
+		aside_open_corrupt plog_learn_producers plog_set_promotion state_writer_lower_now tiered_resume topic_setting_int)
 SEED ?= 1
 
 $(B)/sim: $(SIM_O) $(B)/libcairn.a

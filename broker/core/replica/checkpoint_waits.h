@@ -9,7 +9,8 @@
  *     corrupt, or the records that follow for deleted, compacted or committed.
  *   - Before it tells its leader of a new log start offset, on which DeleteRecords relies.
  *
- * The leader of a mirrored partition truncates too. It sets the same limits, and writes the files itself.
+ * A mirror's leader truncates too, as does a replica that restarts from the remote store. They set the same
+ * limits, and write the files themselves.
  *
  * INVARIANTS (checkpoint_waits_check). Each wait has a round in progress in its directory, or one is about to
  * begin. THREAD: the control loop. `done` runs with all data loops paused.

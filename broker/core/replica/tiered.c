@@ -325,10 +325,13 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
     struct plog *log = partition->log;
     int64_t start = log->start_offset, end = log->end_offset;
     verify(partition->role == PARTITION_LEADER || offset > end);
-    /* The recovery point comes down first, or a restart would take the log for damaged. */
-    log->recovery_point = 0;
-    if (partition_is_noted_beyond(partition, 0) || partition->dir->points_unsaved)
+
+    /* The checkpoints come down first, or a restart would take the log for damaged. */
+    if (offset < end || partition_is_noted_beyond(partition, 0) || partition->dir->points_unsaved) {
+        checkpoint_set_limits(partition, offset, 0);
         replicas_checkpoint(replicas);
+        checkpoint_drop_limits(partition);
+    }
     if (partition->dir->points_unsaved || partition->dir->failed)
         return false;
     enum err err = partition_begin_at(partition, offset);
@@ -346,8 +349,6 @@ bool tiered_resume(struct partition *partition, int64_t offset, const struct epo
         partition_lead(partition);
     }
     partition->tier->resume_at = 0;
-    if (offset < start)
-        replicas_checkpoint(replicas);
     tiered_take_state(partition);
     partition_tell_role(partition);
     return true;

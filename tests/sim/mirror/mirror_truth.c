@@ -410,19 +410,6 @@ bool mirror_watch(struct world *world, const struct machine *machine, const stru
 enum err __real_mirrored_cut(struct partition *partition, int64_t offset, bool restart);
 enum err __wrap_mirrored_cut(struct partition *partition, int64_t offset, bool restart);
 
-/* L1: a power failure during a cut would find these checkpoints, and take a shorter log for corrupt. */
-static void check_checkpoints(const struct replica *replica)
-{
-    const struct partition *partition = replica->partition;
-    const char *dir = partition->dir->path;
-    int64_t end = partition->log->end_offset;
-
-    if (spoil_recovery_point(replica->machine, dir, partition->home, partition->index) > end)
-        fail(replica, "L1", "truncates below its checkpointed recovery point", end);
-    if (spoil_watermark(replica->machine, dir, partition->home, partition->index) > end)
-        fail(replica, "L1", "truncates below its checkpointed high watermark", end);
-}
-
 /* L1: each cut has its reason at the source. */
 enum err __wrap_mirrored_cut(struct partition *partition, int64_t offset, bool restart)
 {
@@ -446,7 +433,8 @@ enum err __wrap_mirrored_cut(struct partition *partition, int64_t offset, bool r
     if (restart && (offset > replica.source->highest_start || !forward))
         fail(&replica, "L1", "drops records that the source has", offset);
     enum err err = __real_mirrored_cut(partition, offset, restart);
-    check_checkpoints(&replica);
+    if (spoil_is_checkpointed_beyond_end(process->machine, partition))
+        fail(&replica, "L1", "truncates below its checkpoints", partition->log->end_offset);
     int64_t end =
         partition->log->end_offset < offset ? partition->log->end_offset : offset; /* Whole batches go. */
     if (!forward && end <= partition->log->start_offset)

@@ -207,9 +207,13 @@ int64_t spoil_recovery_point(const struct machine *machine, const char *dir, con
     return checkpointed(machine, dir, "recovery-point-offset-checkpoint", topic, index);
 }
 
-int64_t spoil_watermark(const struct machine *machine, const char *dir, const char *topic, int32_t index)
+bool spoil_is_checkpointed_beyond_end(const struct machine *machine, const struct partition *partition)
 {
-    return checkpointed(machine, dir, "replication-offset-checkpoint", topic, index);
+    const char *dir = partition->dir->path, *topic = partition->home;
+    int64_t end = partition->log->end_offset;
+
+    return spoil_recovery_point(machine, dir, topic, partition->index) > end ||
+           checkpointed(machine, dir, "replication-offset-checkpoint", topic, partition->index) > end;
 }
 
 /* For S4. In a last segment: earlier ones are not read at a start, and left to scrubbing (rot.c). */

@@ -26,6 +26,7 @@ void spoil_take_down(struct world *world, struct machine *machine, bool in_order
 /* What the next process will find in the checkpoint of that log directory; 0: nothing. */
 int64_t spoil_recovery_point(const struct machine *machine, const char *dir, const char *topic,
                              int32_t index);
-int64_t spoil_watermark(const struct machine *machine, const char *dir, const char *topic, int32_t index);
+/* Is the recovery point or the high watermark there? After a power failure the log could pass for corrupt. */
+bool spoil_is_checkpointed_beyond_end(const struct machine *machine, const struct partition *partition);
 
 #endif
