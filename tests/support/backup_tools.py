@@ -135,6 +135,7 @@ class Counter(threading.Thread):
         super().__init__(daemon=True)
         self.cluster, self.inputs, self.done, self.lost = cluster, inputs, 0, False
         self.expects_outage = False  # An error then ends it.
+        self.call_timeout_s = 0.5
         self.deletion, self.deletion_lock = None, threading.Lock()
         cluster.create("input")
         cluster.create("counts", 3, **COMPACTED)
@@ -149,7 +150,7 @@ class Counter(threading.Thread):
     def patiently(self, call, *arguments):
         while not self.lost:
             try:
-                return call(*arguments, 0.5)
+                return call(*arguments, self.call_timeout_s)
             except confluent_kafka.KafkaException as error:
                 assert self.lost or self.expects_outage or error.args[0].retriable(), error
                 self.lost |= not error.args[0].retriable()

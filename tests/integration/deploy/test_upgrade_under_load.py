@@ -35,6 +35,9 @@ class Load(threading.Thread):
         self.counter = Counter(cluster, inputs=100_000)
         self.ending = threading.Event()
 
+        # If the call times out while the group's coordinator moves, librdkafka fails the whole transaction.
+        self.counter.call_timeout_s = GUARD_S
+
     def run(self):
         self.counter.start()
         number = 0
