@@ -274,9 +274,12 @@ def report_of(binary, *words):
     return json.loads(text.replace("interrupted, so group offsets", "interrupted, so the cut and group offsets"))[0]
 
 
-def assert_reports_agree(*words):
-    """Each run has its own time and draws its own generation."""
+def assert_reports_agree(*words, notes_interruptions=True):
+    """Each run has its own time and draws its own generation. 1.0.0 has no note about an interrupted checkpoint."""
     released, current = report_of(OTHER, *words), report_of(CAIRN, *words)
+    if not notes_interruptions:
+        current["differences"] = [note for note in current["differences"] if "is missing its state, or was interrupted" not in note]
+
     differing = {key for key, value in released.items() if value != current[key]}
     differing -= {"cut_age_ms", "plan_ms", "generation"}
     assert {key: released[key] for key in differing} == {key: current[key] for key in differing}
@@ -303,7 +306,7 @@ def test_a_restore_that_the_release_began_is_finished(clusters):
     path = first.configure()[-1]
     if has_backup:
         assert_reports_agree("backup", "verify", path)
-    assert_reports_agree("restore", path, "--dry-run")
+    assert_reports_agree("restore", path, "--dry-run", notes_interruptions=has_backup)
 
     generation = report_of(OTHER, "restore", path)["generation"]
     assert [restore(node)["generation"] for node in others] == [generation] * 2
