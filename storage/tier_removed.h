@@ -15,11 +15,13 @@ struct tier_removed {
     int64_t from;                /* Nothing before this offset is wanted. */
     const uint64_t *generations; /* As in struct tier_survey. */
     int generation_count;
+    bool passes_gaps; /* It also takes the complete segments before those that the store lacks. */
 
     /* The result: */
-    int64_t start;                 /* The store has all from here up to the list. It is at least `from`. */
+    int64_t start;                 /* At least `from`. The store has all up to the list, except the gaps. */
     bool is_whole;                 /* No segment of the partition has ever had the offsets before `start`. */
     struct surveyed_segment cause; /* The one before `start`, which lacks an object; all zero: not known. */
+    VEC(struct tier_loss) gaps;    /* Those that were passed, newest first. Free them in any case. */
 };
 
 /* For access->state. Appends the runs from `start` up to its first_base, oldest first. */

@@ -124,12 +124,15 @@ static enum err find_newer(struct surveying *self)
 /* ---- the list ---- */
 
 /* A failed upload may end elsewhere, and the source of a restore may have gone on with other records. */
-static bool precedes(const struct remote_segment *segment, const struct remote_segment *lost)
+static bool precedes(const struct surveying *self, const struct remote_segment *segment,
+                     const struct remote_segment *lost)
 {
+    bool end_fits = self->survey->passes_gaps ? segment->end <= lost->base : segment->end == lost->base;
+
     if (!segment->sequence || segment->sequence >= lost->sequence)
         return false;
     if (segment->sequence + 1 == lost->sequence)
-        return segment->end == lost->base && segment->bytes_before + segment->size == lost->bytes_before;
+        return end_fits && segment->bytes_before + segment->size == lost->bytes_before;
     return segment->generation == lost->generation && segment->end < lost->base;
 }
 
@@ -147,7 +150,7 @@ static enum err find_before(struct surveying *self, struct remote_segment lost, 
                 name->base < self->access->state.first_base)
                 continue;
             err = describe(self, self->listed.items[i], false, found);
-            if (!err && precedes(found, &lost))
+            if (!err && precedes(self, found, &lost))
                 return OK;
         }
     }

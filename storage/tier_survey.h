@@ -25,6 +25,7 @@ struct tier_survey {
     int generation_count;
     bool has_checksums; /* Its brokers put an index's checksum into the segment's id, which 1.0.0 does not. */
     bool passes_removed; /* For tier_removed.h. It looks for earlier segments, and not for newer ones. */
+    bool passes_gaps;    /* With that, it also looks before offsets that were deleted before their upload. */
 
     /* The result: */
     VEC(struct surveyed_segment) segments; /* Oldest first. Those that no index names are left out. */

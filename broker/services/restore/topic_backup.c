@@ -6,6 +6,9 @@
 #include "common/minmax.h"
 #include "storage/tier_removed.h"
 
+#define TRANSACTION_WARNING \
+    "A transaction that reaches into them may be incomplete, or have the wrong outcome"
+
 struct planning {
     struct topic_backup *backup;
     const struct cut *cut;
@@ -82,10 +85,8 @@ static bool check_listed(const struct planning *self, const struct tier_place *p
     return restore_accept_gap(
         restore,
         arena_printf(&restore->arena,
-                     CUT_MISSING "%s, with offsets %lld to %lld of %s-%d. A transaction that reaches "
-                                 "into them may be incomplete, or have the wrong outcome",
-                     key, (long long)segment->base, (long long)segment->end - 1, self->backup->name,
-                     self->index));
+                     CUT_MISSING "%s, with offsets %lld to %lld of %s-%d. " TRANSACTION_WARNING, key,
+                     (long long)segment->base, (long long)segment->end - 1, self->backup->name, self->index));
 }
 
 /* ---- a backup ---- */
@@ -275,6 +276,31 @@ static bool accept_removed(const struct planning *self, int64_t end)
                               (long long)end - 1, self->backup->name, self->index, reason));
 }
 
+/* Without a window, the objects of deleted records may leave the store during the read. */
+static bool passes_gaps(const struct planning *self)
+{
+    return self->backup->restore->options.allow_incomplete && has_time(self) && has_window(self);
+}
+
+static bool accept_passed(const struct planning *self, const struct tier_place *place,
+                          const struct tier_loss *gap)
+{
+    struct restore *restore = self->backup->restore;
+    self->range->has_gaps = true;
+
+    if (gap->cause.segment.sequence && !check_listed(self, place, &gap->cause))
+        return false;
+    if (gap->cause.segment.sequence && gap->cause.segment.base == gap->from)
+        return true;
+
+    return restore_accept_gap(
+        restore,
+        arena_printf(&restore->arena,
+                     CUT_MISSING "offsets %lld to %lld of %s-%d. They were deleted before their upload, or "
+                                 "their objects are gone. " TRANSACTION_WARNING,
+                     (long long)gap->from, (long long)gap->to - 1, self->backup->name, self->index));
+}
+
 /* Adds the segments that have left the list since `from`, and sets the range's start. */
 static bool add_removed(const struct planning *self, const struct tier_state *state, int64_t from)
 {
@@ -282,13 +308,18 @@ static bool add_removed(const struct planning *self, const struct tier_state *st
     const struct tier_place place = cut_place(self->cut, self->backup->topic, self->index);
     struct tier_removed removed = {.from = from,
                                    .generations = self->cut->generations.ids,
-                                   .generation_count = self->cut->generations.count};
+                                   .generation_count = self->cut->generations.count,
+                                   .passes_gaps = passes_gaps(self)};
     struct tier_access access;
 
     tier_access_init(&access, restore->store, &place, state);
     enum err err = tier_find_removed(&access, &removed, &self->range->runs);
     bool good = !err || restore_store_failed(restore, err, &access.why);
     tier_access_free(&access);
+
+    for (size_t i = removed.gaps.count; good && i-- > 0;)
+        good = accept_passed(self, &place, &removed.gaps.items[i]);
+    vec_free(&removed.gaps);
 
     self->range->start = removed.start;
     if (!good || removed.start == from)
@@ -325,7 +356,10 @@ static bool plan_tiered(const struct planning *self, size_t *checked)
     if (has_time(self) && run.start > max_of(run.head.end, past.start)) {
         if (!accept_removed(self, run.start))
             return false;
-        past.start = run.start;
+
+        bool has_earlier_records = passes_gaps(self) && past.start < run.head.end;
+        if (!has_earlier_records)
+            past.start = run.start;
     }
 
     self->range->start = past.start;

@@ -6,7 +6,8 @@ import time
 import pytest
 from support.backup_reading import EARLY, EARLY_VALUES, HOUR_MS, moment, read, refusal, run
 from support.backup_status import status_of
-from support.backup_tools import COMPACTED, backup_settings, delete_records, holding, produce, segments_in, start_of, wait_for_backup
+from support.backup_tools import (COMPACTED, backup_settings, delete_records, holding, lose_and_restore, produce, segments_in, start_of,
+                                  wait_for_backup)
 from support.backup_waits import wait_for_status
 from support.bad_disk import break_disk
 from support.checked_api import CheckedApi
@@ -99,6 +100,9 @@ def test_an_outage_of_the_store_only_delays_delete_records_and_the_read_names_th
     produce(cluster, "t", EARLY)
     wait_for_cut(cluster.nodes[1])
     uploaded = moment()
+
+    # This delay is far above 16 intervals, so renewals are soon pruned. A new topic makes a checkpoint that stays.
+    cluster.create("other")
     wait_for_cut(cluster.nodes[1])
 
     away = break_store(store)
@@ -112,6 +116,62 @@ def test_an_outage_of_the_store_only_delays_delete_records_and_the_read_names_th
 
     assert read(cluster, "t", "--at", uploaded) == EARLY_VALUES
     assert re.search("deleted before (its|their) upload", refusal(cluster, "t", "--at", lost))
+
+
+def assert_incomplete(cluster, at, values, *missing):
+    """A read and a restore both name what is missing, and give the rest only on request."""
+    assert "MISSING" in refusal(cluster, "t", "--at", at)
+
+    done = run(cluster, "t", "--at", at, "--allow-incomplete")
+    assert (done.returncode, done.stdout.split()) == (0, values), done.stderr
+
+    report = lose_and_restore(cluster, "--at", at, "--allow-incomplete")
+    produce(cluster, "t", [("k", "new")])
+    assert values_of(cluster, "t") == [*values, "new"]
+    assert all(text in done.stderr and text in "".join(report["missing"]) for text in missing), (done.stderr, report)
+
+
+@pytest.mark.parametrize(("later", "missing"), [([], "offset 21 of t-0"), (["kept"], "offsets 20 to 21 of t-0")])
+def test_tiered_records_that_were_never_uploaded_cost_no_earlier_ones(clusters, tmp_path, later, missing):
+    store = tmp_path / "store"
+    cluster = start(clusters, store, remote_log_manager_task_retry_backoff_max_ms=200)
+    cluster.create("t", **TIERED)
+    produce(cluster, "t", EARLY)
+    wait_for_cut(cluster.nodes[1])
+
+    away = break_store(store)
+    produce(cluster, "t", [("k", "lost"), ("k", "lost")])
+    produce(cluster, "t", [("k", value) for value in later])
+    at = moment()
+    assert delete_records(cluster, "t", len(EARLY) + 2).returncode == 0
+    store.unlink()
+    away.rename(store)
+    wait_for_cut(cluster.nodes[1])
+
+    assert_incomplete(cluster, at, EARLY_VALUES + later, missing)
+
+
+@pytest.mark.parametrize(("lost", "ending"), [((1, 3), ".log"), ((1, 3), ".index"), ((0, 2), ".log")])
+def test_lost_objects_of_deleted_tiered_records_cost_no_other_ones(clusters, tmp_path, lost, ending):
+    """The records are deleted before their upload ends, so the first checkpoint after the time lists none of them."""
+    store = tmp_path / "store"
+    cluster = start(clusters, store, interval_ms=SLOW_UPLOADS_MS)
+    cluster.create("t", segment_bytes=1024, **TIERED)
+    wait_for_cut(cluster.nodes[1])
+
+    values = [f"value-{number}:" + "x" * 600 for number in range(5)]
+    for value in values:
+        produce(cluster, "t", [("k", value)])
+    at = moment()
+    assert delete_records(cluster, "t", len(values)).returncode == 0
+    wait_for_cut(cluster.nodes[1])
+
+    paths = [holding(segments_in(store), values[number])[0].with_suffix(ending) for number in lost]
+    for path in paths:
+        path.unlink()
+
+    rest = [value for number, value in enumerate(values) if number not in lost]
+    assert_incomplete(cluster, at, rest, *(path.name[:20] for path in paths if ending == ".log"))
 
 
 @pytest.mark.parametrize("kind", KINDS)
