@@ -263,9 +263,24 @@ static bool has_window(const struct planning *self)
     return image_backup_since_ms(self->cut->settings.image) > 0;
 }
 
-static bool accept_removed(const struct planning *self, int64_t end)
+/* Without a window, the objects of deleted records may leave the store during the read. */
+static bool passes_gaps(const struct planning *self)
+{
+    return self->backup->restore->options.allow_incomplete && has_time(self) && has_window(self);
+}
+
+/* A refusal names only the newest offset, because the search has ended there. */
+static bool accept_removed(const struct planning *self, int64_t from, int64_t end)
 {
     struct restore *restore = self->backup->restore;
+    if (passes_gaps(self))
+        return restore_accept_gap(
+            restore, arena_printf(&restore->arena,
+                                  CUT_MISSING
+                                  "offsets %lld to %lld of %s-%d. They were deleted before their upload, or "
+                                  "an object that leads to them is gone. " TRANSACTION_WARNING,
+                                  (long long)from, (long long)end - 1, self->backup->name, self->index));
+
     const char *reason = "It was deleted before its upload, or its objects are gone. Choose another time";
     if (!has_window(self))
         reason = "Only a cluster with a backup keeps the deleted records of a tiered topic";
@@ -276,29 +291,22 @@ static bool accept_removed(const struct planning *self, int64_t end)
                               (long long)end - 1, self->backup->name, self->index, reason));
 }
 
-/* Without a window, the objects of deleted records may leave the store during the read. */
-static bool passes_gaps(const struct planning *self)
-{
-    return self->backup->restore->options.allow_incomplete && has_time(self) && has_window(self);
-}
-
 static bool accept_passed(const struct planning *self, const struct tier_place *place,
                           const struct tier_loss *gap)
 {
-    struct restore *restore = self->backup->restore;
     self->range->has_gaps = true;
-
     if (gap->cause.segment.sequence && !check_listed(self, place, &gap->cause))
         return false;
-    if (gap->cause.segment.sequence && gap->cause.segment.base == gap->from)
-        return true;
+    return accept_removed(self, gap->from, gap->to);
+}
 
-    return restore_accept_gap(
-        restore,
-        arena_printf(&restore->arena,
-                     CUT_MISSING "offsets %lld to %lld of %s-%d. They were deleted before their upload, or "
-                                 "their objects are gone. " TRANSACTION_WARNING,
-                     (long long)gap->from, (long long)gap->to - 1, self->backup->name, self->index));
+static void warn_of_removed(const struct planning *self)
+{
+    struct restore *restore = self->backup->restore;
+    restore_warn(restore, arena_printf(&restore->arena,
+                                       "%s-%d begins at offset %lld. The store lacks the deleted record "
+                                       "before that; --at with an earlier time may give more",
+                                       self->backup->name, self->index, (long long)self->range->start));
 }
 
 /* Adds the segments that have left the list since `from`, and sets the range's start. */
@@ -327,13 +335,10 @@ static bool add_removed(const struct planning *self, const struct tier_state *st
     if (has_window(self) && removed.cause.segment.sequence && !check_listed(self, &place, &removed.cause))
         return false;
     if (has_time(self))
-        return accept_removed(self, removed.start);
+        return accept_removed(self, from, removed.start);
 
     if (!removed.is_whole)
-        restore_warn(restore, arena_printf(&restore->arena,
-                                           "%s-%d begins at offset %lld. The store lacks the deleted record "
-                                           "before that; --at with an earlier time may give more",
-                                           self->backup->name, self->index, (long long)removed.start));
+        warn_of_removed(self);
     return true;
 }
 
@@ -353,8 +358,9 @@ static bool plan_tiered(const struct planning *self, size_t *checked)
         past = limit_tiered(self, has_time(self) ? backup->at_ms : topic_backup_window_start_ms(backup));
 
     struct tier_state run = *past.state;
-    if (has_time(self) && run.start > max_of(run.head.end, past.start)) {
-        if (!accept_removed(self, run.start))
+    int64_t first_lacking = max_of(run.head.end, past.start);
+    if (has_time(self) && run.start > first_lacking) {
+        if (!accept_removed(self, first_lacking, run.start))
             return false;
 
         bool has_earlier_records = passes_gaps(self) && past.start < run.head.end;
@@ -382,6 +388,18 @@ static int64_t end_of_runs(const struct tier_range *range)
     return end;
 }
 
+/* A tiered partition's tail begins after the records that were deleted before their upload. */
+static bool passes_gap_before_tail(const struct planning *self)
+{
+    struct tier_range *range = self->range;
+    int64_t base = self->known->tail->segments.first_base;
+    if (!passes_gaps(self) || self->known->is_backup || base >= range->end)
+        return false;
+
+    range->has_gaps = true;
+    return accept_removed(self, end_of_runs(range), base);
+}
+
 /* A tail that continues no run is the whole log as of the shutdown, so it serves no earlier time.
  * Returns whether it has replaced the runs. */
 static bool add_tail(const struct planning *self)
@@ -391,13 +409,18 @@ static bool add_tail(const struct planning *self)
     if (!tail || !tier_segment_count(&tail->segments))
         return false;
 
-    bool continues = !tail->is_whole_log && tail->segments.first_base <= end_of_runs(range);
+    bool continues = !tail->is_whole_log &&
+                     (tail->segments.first_base <= end_of_runs(range) || passes_gap_before_tail(self));
     if (continues) {
         vec_push(&range->runs, tail->segments);
     } else if (!has_time(self) && range->end == INT64_MAX) {
+        bool drops_tiered = !self->known->is_backup && end_of_runs(range) > range->start;
+
         range->runs.count = 0;
         vec_push(&range->runs, tail->segments);
         range->start = max_of(tail->start, tail->segments.start);
+        if (drops_tiered)
+            warn_of_removed(self);
         return true;
     }
     return false;

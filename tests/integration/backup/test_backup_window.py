@@ -131,8 +131,9 @@ def assert_incomplete(cluster, at, values, *missing):
     assert all(text in done.stderr and text in "".join(report["missing"]) for text in missing), (done.stderr, report)
 
 
-@pytest.mark.parametrize(("later", "missing"), [([], "offset 21 of t-0"), (["kept"], "offsets 20 to 21 of t-0")])
-def test_tiered_records_that_were_never_uploaded_cost_no_earlier_ones(clusters, tmp_path, later, missing):
+@pytest.mark.parametrize("stops", [False, True])
+@pytest.mark.parametrize("later", [[], ["kept"]])
+def test_tiered_records_that_were_never_uploaded_cost_no_earlier_ones(clusters, tmp_path, later, stops):
     store = tmp_path / "store"
     cluster = start(clusters, store, remote_log_manager_task_retry_backoff_max_ms=200)
     cluster.create("t", **TIERED)
@@ -146,9 +147,16 @@ def test_tiered_records_that_were_never_uploaded_cost_no_earlier_ones(clusters, 
     assert delete_records(cluster, "t", len(EARLY) + 2).returncode == 0
     store.unlink()
     away.rename(store)
-    wait_for_cut(cluster.nodes[1])
+    if stops:
+        cluster.nodes[1].stop()
+    else:
+        wait_for_cut(cluster.nodes[1])
 
-    assert_incomplete(cluster, at, EARLY_VALUES + later, missing)
+    newest = run(cluster, "t")
+    assert newest.stdout.split() == (later or EARLY_VALUES)
+    assert ("t-0 begins at offset 22" in newest.stderr) == bool(later), newest.stderr
+
+    assert_incomplete(cluster, at, EARLY_VALUES + later, "offsets 20 to 21 of t-0", "A transaction that reaches into them")
 
 
 @pytest.mark.parametrize(("lost", "ending"), [((1, 3), ".log"), ((1, 3), ".index"), ((0, 2), ".log")])
@@ -166,12 +174,12 @@ def test_lost_objects_of_deleted_tiered_records_cost_no_other_ones(clusters, tmp
     assert delete_records(cluster, "t", len(values)).returncode == 0
     wait_for_cut(cluster.nodes[1])
 
-    paths = [holding(segments_in(store), values[number])[0].with_suffix(ending) for number in lost]
-    for path in paths:
-        path.unlink()
+    for number in lost:
+        path, = holding(segments_in(store), values[number])
+        path.with_suffix(ending).unlink()
 
     rest = [value for number, value in enumerate(values) if number not in lost]
-    assert_incomplete(cluster, at, rest, *(path.name[:20] for path in paths if ending == ".log"))
+    assert_incomplete(cluster, at, rest, *(f"offsets {number} to {number} of t-0" for number in lost))
 
 
 @pytest.mark.parametrize("kind", KINDS)
