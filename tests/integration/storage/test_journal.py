@@ -238,12 +238,16 @@ def test_an_export_refuses_a_corrupt_journal(clusters):
 
 
 def crash_with_damage(clusters, **settings):
-    """The eleventh of 60 records is damaged. Each has taken a block of the journal."""
+    """The eleventh of 61 records is damaged. Each has taken a block of the journal."""
     cluster = clusters(1, replica_high_watermark_checkpoint_interval_ms=100, **LOOPS, **settings)
     node = cluster.nodes[1]
     cluster.create("t", PARTITIONS)
     writer = write(cluster, rounds=60)
-    wait_for(lambda: checkpointed(node, "t-0") == 60, "the checkpoint")
+
+    # A background sync may release all but the journal's last write, so that one goes to the damaged partition.
+    writer.write("record-last", partition=0)
+    writer.finish()
+    wait_for(lambda: checkpointed(node, "t-0") == 61, "the checkpoint")
 
     node.kill()
     segment = segment_of(node, 0)
@@ -269,7 +273,7 @@ def test_damage_in_records_that_the_journal_no_longer_has_is_not_truncated(clust
         wait_for(lambda: cluster.partition("t")["offline"] == [1], "the replica to be offline")
         end()
         assert read(segment_of(node, 0)) == damaged
-        assert b"record-59-0" in pathlib.Path(node.disks[0], "journal").read_bytes()
+        assert b"record-last" in pathlib.Path(node.disks[0], "journal").read_bytes()
 
 
 def test_the_first_consumer_after_a_crash_reads_all_acknowledged_records(clusters, tmp_path):
